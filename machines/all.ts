@@ -100,6 +100,8 @@ import { copiesMachine } from './server/copies.ts';
 import { dataComparisonMachine } from './server/data-comparison.ts';
 import { historyCopierMachine } from './server/history-copier.ts';
 import { linkTrialsMachine } from './server/link-trials.ts';
+import { positionAnnouncerMachine } from './server/position-announcer.ts';
+import { positionWatchMachine } from './server/position-watch.ts';
 import { recordOwnerMachine } from './server/record-owner.ts';
 import { restoreMachine } from './server/restore.ts';
 import { serverCertificateMachine } from './server/server-certificate.ts';
@@ -196,6 +198,8 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   leaderDutiesMachine,
   replicatorMachine,
   primaryAnnouncerMachine,
+  positionAnnouncerMachine,
+  positionWatchMachine,
   charterWatchMachine,
   federationChangeMachine,
   expulsionMachine,

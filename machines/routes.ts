@@ -15,6 +15,7 @@ import { HTTP_ROUTES } from './routes/http.ts';
 import { NODE_ROUTES } from './routes/node.ts';
 import { OWN_GATEWAY_ROUTES } from './routes/own-gateway.ts';
 import { PEERING_ROUTES } from './routes/peering.ts';
+import { POSITION_ROUTES } from './routes/positions.ts';
 import { PROGRAM_ROUTES } from './routes/programs.ts';
 import { RAFT_ROUTES } from './routes/raft.ts';
 import { RECORD_ROUTES } from './routes/records.ts';
@@ -39,6 +40,7 @@ export const ROUTES = [
   ...REPLICATION_ROUTES,
   ...RECORD_ROUTES,
   ...PEERING_ROUTES,
+  ...POSITION_ROUTES,
   ...SITE_ROUTES,
   ...GATEWAY_ROUTES,
   ...OWN_GATEWAY_ROUTES,

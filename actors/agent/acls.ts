@@ -9,18 +9,21 @@ import { ANONYMOUS_SECRET } from '../../src/acl/builtin.ts';
 import { DiagnosisTokens } from '../../src/acl/diagnosis-rights.ts';
 import { writeInitialAcls } from '../../src/acl/initial.ts';
 import { accessorIn, StoreTokens } from '../../src/acl/store-tokens.ts';
+import { GATEWAY_KIND } from '../../src/federation/gateway-addresses.ts';
 import { sharedSecretsIn } from '../../src/federation/secrets/shared-secrets.ts';
+import { latestPosition } from '../../src/model/withdrawals/position.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { withNewTokens } from '../../src/rpc/tokens/new-tokens.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
 import type { BootstrapReset, ReadDeps, ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
+import { requireCurrentRights } from '../../src/server/endpoints/rights-read.ts';
 import { hasJoined } from '../../src/state/fsm/primary-join.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import { sharedWait } from '../../src/world/shared-wait.ts';
 import type { ConsensusParts } from '../assembly/consensus-parts.ts';
-import type { Foundation } from '../assembly/foundation.ts';
+import { type Foundation, replicationToken } from '../assembly/foundation.ts';
 import { type LeaderBarrier, leaderBarrier } from '../leader/initial-acls.ts';
 import { tokenExpiryDuty } from '../leader/token-expiry.ts';
 import { caughtUpSinceStart } from '../server/caught-up.ts';
@@ -33,10 +36,16 @@ const CATCH_UP_MS = 7_000;
 const CATCH_UP_LOOK_MS = 4;
 
 /** What a server knows of tokens without asking another one; `null` without ACLs. */
-export function storedAcls({ plan, role, world, log, managed }: Foundation, store: StoreSource) {
+export function storedAcls(base: Foundation, store: StoreSource) {
+  const { plan, role, world, log, managed, rights } = base;
   const { enabled, defaultPolicy, keyListPolicy } = plan.acls;
   if (!enabled) return null;
-  const common = { store, clock: world.clock, datacenter: plan.datacenter, defaultPolicy };
+  const common = {
+    store: rights?.all ?? store,
+    clock: world.clock,
+    datacenter: plan.datacenter,
+    defaultPolicy,
+  };
   const own = new StoreTokens({ ...common, log: log.child('acl') });
   return {
     own,
@@ -73,6 +82,7 @@ export function serverAcls(
           downPolicy,
           tokenTtlMs: plan.acls.tokenTtlMs,
           replicatesTokens: role.replicatesTokens,
+          position: () => latestPosition(base.views.wan, primaryDatacenter),
         }),
   );
   const fresh = { ...common, rpc: forwarder, ahead: () => datacentersAhead(base, raft) };
@@ -83,8 +93,16 @@ export function serverAcls(
     (secret) => diagnosis.resolve(secret) ?? ofStore(secret),
   );
   // A server is diagnosed most when it cannot catch up, so a token that it knows does not wait.
-  const resolve: Guard['resolve'] = (secret) => diagnosis.resolve(secret) ?? caughtUp(secret);
+  const resolveAnyway: Guard['resolve'] = (secret) => diagnosis.resolve(secret) ?? caughtUp(secret);
+  const rights = base.rights?.all;
+  const keepsRights = (secret: string): boolean =>
+    diagnosis.resolve(secret) !== undefined || isNeededToCatchUp(base, own, secret);
+  const resolve: Guard['resolve'] = (secret) => {
+    if (rights?.lack() !== undefined && !keepsRights(secret)) requireCurrentRights(rights);
+    return resolveAnyway(secret);
+  };
   return {
+    resolveAnyway,
     resolve: timedResolve(resolve, base.metrics, world.clock),
     tokenOf: (secret) => tokens().tokenOf(secret),
     ...stored,
@@ -92,6 +110,18 @@ export function serverAcls(
     node: plan.node.name,
     bootstrapReset: bootstrapReset(base),
   };
+}
+
+/** The tokens of this server and of its gateway, and an anonymous token that has no rights to lose. */
+function isNeededToCatchUp(base: Foundation, own: StoreTokens, secret: string): boolean {
+  if (secret === '' || secret === ANONYMOUS_SECRET) {
+    const { Policies, Roles } = own.tokenOf(secret) ?? {};
+    return !Policies?.length && !Roles?.length;
+  }
+  const isOfGateway = [...base.views.local.services.values()].some(
+    ({ service, token }) => service.Kind === GATEWAY_KIND && token === secret,
+  );
+  return isOfGateway || secret === base.tokens.secret('agent') || secret === replicationToken(base);
 }
 
 /** Where a token may exist before this server has it. */

@@ -58,7 +58,7 @@ export function backupParts(
   const { settings, datacenter, dataDir } = deps;
   const { inviting, status } = port;
   const served = {
-    ...{ ...deps, inviting, status },
+    ...{ ...deps, inviting, status, rights: base.rights?.ofGroup },
     isServerOf: (facts: TlsHandshake, name: string) => tls.isServerOf(facts, name),
     barrier: () => consensus.barrier(),
     hasConfigFile: () => status.server().ConfigFiles.length > 0,

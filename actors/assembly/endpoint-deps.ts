@@ -73,6 +73,7 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
     siteLinks: () => base.views.siteLinks,
     status: sources.status,
     store: sources.store,
+    rights: base.rights?.all,
     rpc: sources.rpc,
     log: base.log.child('rpc-endpoints'),
     clock: base.world.clock,

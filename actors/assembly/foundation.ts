@@ -18,6 +18,7 @@ import type { FetchLimit } from '../../src/rpc/fetch-limit.ts';
 import type { ServerHistory } from '../../src/server/history/history.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 import type { Fsm } from '../../src/state/fsm/fsm.ts';
+import type { AmendedStore } from '../../src/state/store/amended-store.ts';
 import type { TlsConfigurator } from '../../src/wire/tls/configurator.ts';
 import { addressTest, filteredNetwork } from '../../src/world/filtered-network.ts';
 import type { LoadMeter } from '../../src/world/load/meter.ts';
@@ -64,6 +65,11 @@ export interface Foundation {
   readonly own: Own<AgentViews>;
   /** The state machine with the store; client agents have none. */
   readonly fsm: Fsm | undefined;
+  /**
+   * On servers: the store as decisions on rights read it. `ofGroup` adds the withdrawals that only other
+   * servers of this datacenter have stored, and `all` those of the primary too.
+   */
+  readonly rights?: Readonly<Record<'ofGroup' | 'all', AmendedStore>> | undefined;
   /** Each is absent if it is turned off. Client agents have no history. */
   readonly history?: ServerHistory | undefined;
   readonly audit?: AuditStream | undefined;

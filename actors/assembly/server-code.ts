@@ -2,6 +2,7 @@
 
 import { fitCheck } from '../../src/server/quota/fit.ts';
 import { Fsm } from '../../src/state/fsm/fsm.ts';
+import { AmendedStore } from '../../src/state/store/amended-store.ts';
 import { Store } from '../../src/state/store/store.ts';
 import type { Foundation } from './foundation.ts';
 import { openServerHistory } from './history-parts.ts';
@@ -26,5 +27,6 @@ export function serverState({
   const store = new Store();
   const history = openServerHistory(plan, world, log, store);
   const fsm = new Fsm({ log: log.child('fsm'), store, requireFit, observer: history?.capture });
-  return { fsm, history };
+  const ofGroup = new AmendedStore(store);
+  return { fsm, history, rights: { ofGroup, all: new AmendedStore(ofGroup) } };
 }

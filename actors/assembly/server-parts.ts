@@ -10,14 +10,12 @@ import { textOf } from '../../src/base/errors/text.ts';
 import { ChangeLog } from '../../src/federation/changes/log.ts';
 import { removalRefusal } from '../../src/federation/charter/refusal.ts';
 import { withCurrentPrimary } from '../../src/federation/charter/role.ts';
-import { gatewayReasons } from '../../src/federation/diagnosis/reasons.ts';
-import { createGatewayPicker, type FailoverPicker } from '../../src/federation/gateway-picker.ts';
+import type { FailoverPicker } from '../../src/federation/gateway-picker.ts';
 import { claimName } from '../../src/federation/name-claim.ts';
 import { apartRefusal } from '../../src/federation/paths/stored.ts';
 import { listCopies } from '../../src/federation/replication/copies.ts';
 import { findNeighbourKind } from '../../src/federation/sites/places.ts';
 import type { StatusSources } from '../../src/federation/status/server-report.ts';
-import { faultOf } from '../../src/rpc/errors.ts';
 import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { timedMethod } from '../../src/rpc/server/times.ts';
@@ -26,6 +24,7 @@ import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
 import type { ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { federationPushEndpoint } from '../../src/server/endpoints/federation-push.ts';
 import { guardedAll, serverEndpoints } from '../../src/server/endpoints/index.ts';
+import { comparisonOfRights } from '../../src/server/endpoints/positions.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { clockEndpoint } from '../../src/server/endpoints/status.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
@@ -41,7 +40,6 @@ import { checkFreePort } from '../../src/world/free-port.ts';
 import type { Endpoint, TlsHandshake } from '../../src/world/world.ts';
 import { restoredGuard, serverAcls, storedAcls, tokenDuties } from '../agent/acls.ts';
 import { addRaftMetrics } from '../agent/agent-metrics.ts';
-import { createGatewayLocatorActor } from '../federation/gateway-locator.ts';
 import { createLinkCounts } from '../federation/packet-links.ts';
 import { createWanfedTransportActor } from '../federation/wanfed-transport.ts';
 import { proxyLoginSpecs } from '../gateway/proxy-login.ts';
@@ -76,10 +74,12 @@ import { isServerAt } from './known-servers.ts';
 import { leaderSpec, storeDuties } from './leader-parts.ts';
 import { lineageParts, withAuthorityWatch } from './lineage-parts.ts';
 import { linksSpec } from './link-parts.ts';
+import { gatewayPicker, locatorSpec } from './locator-parts.ts';
 import { expelledPeers, membersParts } from './members-parts.ts';
 import { pathWatchSpec, withFarDials } from './path-parts.ts';
 import { type PeeringParts, peeringParts } from './peering-parts.ts';
 import { wanParts } from './pools.ts';
+import { positionSpecs } from './position-parts.ts';
 import { type PrimaryParts, primaryParts } from './primary-parts.ts';
 import { type ServerRpcParts, serverRpcParts } from './rpc-parts.ts';
 import { secretsParts } from './secrets-parts.ts';
@@ -219,6 +219,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         status,
         addServerMetrics(base.metrics, status, () => base.views.autopilot),
       ),
+      ...positionSpecs(base, raft, rpc),
       linkTrialsSpec(base, status, rpc.router.forwarder),
       precautionsSpec(base, status, rpc.router.forwarder),
       ...peering.children,
@@ -290,6 +291,7 @@ function serveMethods(
     ...recordingMethods(base, deps.status),
     clockEndpoint(deps, base.nodeId),
     surveyEndpoint(base, raft, rpc),
+    comparisonOfRights(deps, (peer, datacenter) => base.tls.isServerOf(peer, datacenter)),
     ...primary.methods,
   ]);
   const watched = addServerWarnings(base, deps.status);
@@ -325,59 +327,6 @@ const WAN_LISTENERS = receiversOf('gossip.wan', 'wan-members.changed');
 
 function isOfServer(name: LanListener): boolean {
   return !EVERYWHERE.includes(name);
-}
-
-function gatewayPicker(base: Foundation, stored: () => StoreReader): FailoverPicker {
-  const { plan, world, bus } = base;
-  const post = bus.postFor('gateway-picker');
-  const picker: FailoverPicker = createGatewayPicker({
-    clock: world.clock,
-    random: world.random,
-    initial: {
-      datacenter: plan.datacenter,
-      primaryDatacenter: plan.primaryDatacenter,
-      populated: false,
-      mode: 'local',
-      directDialing: 'allowed',
-      local: [],
-      primary: [],
-      fallback: [],
-    },
-    watchHandshake: gatewayReasons({
-      world: base.clusterWorld,
-      choices: () => picker.choices,
-      stored,
-      paths: () => base.views.paths,
-    }),
-    failed: (address, error, datacenter) => {
-      if (datacenter !== undefined) post.send('links', { type: 'link.doubted', datacenter });
-      // A gateway that accepts the connection is not to blame for what lies behind it.
-      if (faultOf(error) !== 'path') return;
-      post.send('gateway-locator', { type: 'gateway.unreachable', address, error: error.message });
-    },
-  });
-  return picker;
-}
-
-function locatorSpec(
-  { plan, bus, log }: Foundation,
-  store: Store,
-  picker: FailoverPicker,
-): ChildSpec {
-  const logic = createGatewayLocatorActor({
-    post: bus.postFor('gateway-locator'),
-    log: log.child('gateway-locator'),
-    store,
-    configuredPrimary: plan.primaryDatacenter,
-    picker,
-  });
-  return child('gateway-locator', logic, {
-    input: {
-      datacenter: plan.datacenter,
-      primaryDatacenter: plan.primaryDatacenter,
-      directDialing: 'allowed',
-    },
-  });
 }
 
 function pusherSpec(

@@ -165,7 +165,12 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
     // The gateway is told to stop first, and its process ends last, so it drains meanwhile.
     agent.unshift(childProcessSpec('gateway', around));
     listeners.push(
-      serverCode().ownGatewaySpec(base, { host, client, consensus, store: fsm.store }),
+      serverCode().ownGatewaySpec(base, {
+        host,
+        client,
+        consensus,
+        store: base.rights?.all ?? fsm.store,
+      }),
     );
   }
   const tree = agentTree({ ...parts, agent, listeners }, base);
@@ -241,7 +246,7 @@ async function layFoundation({
     world.random,
   );
   const memory = world.memory ? await world.memory() : undefined;
-  const { fsm, history } = server?.serverState({ plan, world, log, memory }) ?? {};
+  const { fsm, history, rights } = server?.serverState({ plan, world, log, memory }) ?? {};
   const tls = createAgentTls(plan, material, fsm?.store);
   if (sent !== undefined) tls.give(materialIn(sent));
   const { views, own } = createViews(INITIAL_VIEWS);
@@ -287,6 +292,7 @@ async function layFoundation({
     views,
     own,
     fsm,
+    rights,
     history,
     audit: await auditStream(plan, world, log),
     memory,

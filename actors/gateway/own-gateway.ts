@@ -19,6 +19,7 @@ import { progressReader } from '../../src/federation/paths/progress.ts';
 import type { TrustReport } from '../../src/federation/paths/trust-report.ts';
 import { lineageIn } from '../../src/federation/replication/identity.ts';
 import { readSiteRules } from '../../src/federation/sites/tunnels/stored.ts';
+import { behindText } from '../../src/rpc/errors.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
@@ -131,6 +132,9 @@ function trustIn(
   readProgress?: () => LogProgress | undefined,
 ): TrustReport {
   const { plan, tls, managed } = base;
+  // The tunnels are the path to the primary, so only what the own datacenter has withdrawn closes them.
+  const lack = base.rights?.ofGroup.lack();
+  if (lack !== undefined) return { problem: behindText(lack), isCopy: own.isCopy() };
   try {
     const members = membersIn(reader);
     const storedExpulsions = expulsionsIn(reader);

@@ -26,6 +26,8 @@ const READ_NO_CLIENTS: ReadonlySet<LanListener> = new Set([
   'flood-joiner',
   'membership',
   'local-services',
+  'position-announcer.lan',
+  'position-watch.group',
   'raft-bootstrap',
   'rpc-router',
   'secrets-keeper',

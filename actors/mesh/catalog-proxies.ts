@@ -101,6 +101,7 @@ export class CatalogProxies {
       name: `${node}/${id}`,
       mayMove: true,
       isRegistered: () => serviceOn(this.#deps.store.view(), node, id) !== undefined,
+      isMeshGateway: () => serviceOn(this.#deps.store.view(), node, id)?.Kind === 'mesh-gateway',
       refusal: () => this.#refusal(asking),
       follow: (changed, doubted) => {
         const followed = this.#byKey.get(keyOf(asking)) ?? this.#start(asking);

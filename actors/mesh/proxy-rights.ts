@@ -26,6 +26,8 @@ const CALLS_BYTES = 1_024;
 export interface StreamRefusal {
   readonly code: 'PermissionDenied' | 'Unauthenticated' | 'Unavailable' | 'Internal';
   readonly text: string;
+  /** Set if the servers have said so, and absent if they have only not answered. */
+  readonly isDefinite?: true;
 }
 
 /** `null`: the token allows access to the configuration of the proxy. */
@@ -56,7 +58,7 @@ export async function findProxyRefusal(
     const may = await acls.resolve(token);
     if (name === undefined || may.allows('service:write', name)) return null;
     const lacks = `token lacks permission 'service:write' on ${JSON.stringify(name)}`;
-    return { code: 'PermissionDenied', text: `permission denied: ${lacks}` };
+    return { code: 'PermissionDenied', text: `permission denied: ${lacks}`, isDefinite: true };
   } catch (error) {
     return unresolvedRefusal(error);
   }
@@ -66,7 +68,7 @@ export async function findProxyRefusal(
 export function unresolvedRefusal(error: unknown): StreamRefusal {
   const text = textOf(error);
   if (text.includes(ACL_NOT_FOUND)) {
-    return { code: 'Unauthenticated', text: `unauthenticated: ${text}` };
+    return { code: 'Unauthenticated', text: `unauthenticated: ${text}`, isDefinite: true };
   }
   return text.includes(PERMISSION_DENIED)
     ? { code: 'PermissionDenied', text: `permission denied: ${text}` }

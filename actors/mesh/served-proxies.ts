@@ -58,6 +58,8 @@ export function serveProxies(deps: ServedProxiesDeps, parent: AnyActorRef): Serv
     isRegistered: () => services.view().services.has(id),
     follow: (changed) => proxies.follow(id, changed),
     refusal: rights && (() => rights(token, id)),
+    needsPolling: rights !== undefined,
+    isMeshGateway: () => services.view().services.get(id)?.service.Kind === 'mesh-gateway',
     listening: () => services.proxyListens(id),
     noteProblem: (stream, problem) => noteProblem(id, stream, problem),
   });

@@ -36,6 +36,8 @@ import type { StreamRefusal } from './proxy-rights.ts';
 
 /** How often the token of each open stream is checked again, as in Consul. */
 const CHECK_INTERVAL_MS = 300_000;
+/** For a source that does not notice a change of rights. Nearly each check is answered from a cache. */
+const POLL_INTERVAL_MS = 2_000;
 
 const TOO_MANY_UNREGISTERED =
   'too much waits for proxies that are not registered with this agent: register the proxy first';
@@ -62,6 +64,10 @@ export interface ProxySource {
   ): () => void;
   /** Absent: every stream is allowed. */
   readonly refusal?: (() => Promise<StreamRefusal | null>) | undefined;
+  /** Whether `follow` never calls `doubted`, so that the rights must be checked often. */
+  readonly needsPolling?: boolean;
+  /** A mesh gateway keeps its listeners without a token: it has no key, and may be the only path to the primary. */
+  isMeshGateway(): boolean;
   /** Called when the proxy has accepted its listeners. */
   listening?(): void;
   /** '' ends the problem of this stream. */
@@ -102,6 +108,7 @@ export class ProxyStreams {
   readonly #warn: ReturnType<typeof limitedWarnings>;
   #timer: TimerId | undefined;
   #balanceTimer: TimerId | undefined;
+  #pollTimer: TimerId | undefined;
 
   constructor(options: ProxyStreamsOptions) {
     this.#options = options;
@@ -249,11 +256,12 @@ export class ProxyStreams {
       refusal === undefined ? void this.#mayGoOn(open) : this.#end(open, refusal),
     );
     if (source.mayMove) this.#balanceLater();
+    if (source.needsPolling) this.#pollLater();
   }
 
   /** The proxies keep their configuration, and reconnect until this agent is available again. */
   close(): void {
-    for (const timer of [this.#timer, this.#balanceTimer]) {
+    for (const timer of [this.#timer, this.#balanceTimer, this.#pollTimer]) {
       if (timer !== undefined) this.#options.clock.clearTimeout(timer);
     }
     for (const { stream } of [...this.#open.values()])
@@ -271,6 +279,7 @@ export class ProxyStreams {
   #end({ stream, actor, source }: Open, refusal: StreamRefusal): void {
     if (!this.#open.has(actor)) return;
     this.#options.log.warn('proxy refused', { proxy: source?.name, reason: refusal.text });
+    if (refusal.isDefinite && !source?.isMeshGateway()) actor.send({ type: 'right.withdrawn' });
     stream.refuse(refusal.code, refusal.text);
   }
 
@@ -285,6 +294,15 @@ export class ProxyStreams {
       for (const { stream } of moved) stream.refuse('ResourceExhausted', SURPLUS);
       if (movable.length > 0) this.#balanceLater();
     }, BALANCE_EVERY_MS);
+  }
+
+  #pollLater(): void {
+    this.#pollTimer ??= this.#options.clock.setTimeout(() => {
+      this.#pollTimer = undefined;
+      const polled = [...this.#open.values()].filter(({ source }) => source?.needsPolling);
+      for (const open of polled.filter(({ isAllowed }) => isAllowed)) void this.#mayGoOn(open);
+      if (polled.length > 0) this.#pollLater();
+    }, POLL_INTERVAL_MS);
   }
 
   /** Checks the rights at intervals too, since a stream may go without changes for long. */

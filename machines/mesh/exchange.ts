@@ -248,7 +248,7 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
       known.nonce === '' && (type === CLUSTER_TYPE || wanted(known, available).size > 0);
     if (next.resources.length === 0 && next.removed.length === 0 && !isFirst) continue;
     sent += 1;
-    const nonce = sent.toString(16).padStart(8, '0');
+    const nonce = nonceOf(sent);
     responses.push({ type, nonce, resources: next.resources, removed: next.removed });
     if (type === CLUSTER_TYPE && !types.has(LISTENER_TYPE)) starting = resources;
     types.set(type, {
@@ -272,6 +272,15 @@ export function respond(state: ExchangeState, current: ResourceSet): Step {
   const isSame = responses.length === 0 && !hasForgotten;
   return { state: isSame ? state : { ...state, types, sent, starting }, responses };
 }
+
+/** The last response of a stream: it removes every listener that Envoy has, or is about to get. */
+export function removeListeners({ types, sent }: ExchangeState): ProxyResponse {
+  const { accepted, pending } = types.get(LISTENER_TYPE) ?? {};
+  const removed = new Set([...(accepted?.keys() ?? []), ...(pending?.accepted.keys() ?? [])]);
+  return { type: LISTENER_TYPE, nonce: nonceOf(sent + 1), resources: [], removed: [...removed] };
+}
+
+const nonceOf = (count: number): string => count.toString(16).padStart(8, '0');
 
 /** A refusal ends when Envoy no longer needs the resource. */
 function withoutGone(known: TypeState, available: ResourcesOfType): TypeState {

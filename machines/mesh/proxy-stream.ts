@@ -2,7 +2,7 @@
  * One proxy that gets its configuration from this agent. Its first request names the proxy. The
  * stream then waits until there is a configuration for that name, and from then on sends the
  * changes. When the proxy is deregistered, it keeps its configuration; a new registration continues
- * the stream.
+ * the stream. When its token loses the right to it, the proxy loses its listeners.
  */
 
 import { setup } from 'xstate';
@@ -14,6 +14,7 @@ import {
   type ExchangeState,
   type Refusal,
   refusalIn,
+  removeListeners,
   respond,
   standingRefusals,
   startExchange,
@@ -28,7 +29,7 @@ export type ProxyStreamEvent =
       readonly proxy: string;
     }
   | { readonly type: 'resources.changed'; readonly resources: ResourceSet }
-  | { readonly type: 'stream.ended' };
+  | { readonly type: 'right.withdrawn' | 'stream.ended' };
 
 export interface ProxyStreamInput {
   readonly form: ExchangeForm;
@@ -193,6 +194,13 @@ export const proxyStreamMachine = s.createMachine({
           { actions: [answer, send] },
         ],
         'resources.changed': { actions: [answer, send] },
+        // The stream is ended next, with the reason.
+        'right.withdrawn': {
+          actions: {
+            type: 'send',
+            params: ({ context }) => ({ responses: [removeListeners(context.exchange)] }),
+          },
+        },
       },
     },
     ended: {

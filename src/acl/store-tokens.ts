@@ -42,6 +42,8 @@ interface Resolved {
   readonly token: ACLToken;
   readonly policiesIndex: number;
   readonly rolesIndex: number;
+  /** A restore, and a withdrawal in memory, change rows without raising an index. */
+  readonly restores: number;
   readonly authorizer: Authorizer;
 }
 
@@ -101,10 +103,11 @@ export class StoreTokens {
     const holds =
       known?.token === token &&
       known.policiesIndex === policiesIndex &&
-      known.rolesIndex === rolesIndex;
+      known.rolesIndex === rolesIndex &&
+      known.restores === reader.restores;
     if (holds) return known.authorizer;
     const authorizer = this.#authorizerOf(token, reader);
-    const resolved = { token, policiesIndex, rolesIndex, authorizer };
+    const resolved = { token, policiesIndex, rolesIndex, restores: reader.restores, authorizer };
     this.#resolved.set(named, resolved, objectBytes(token), authorizer.memory);
     return authorizer;
   }

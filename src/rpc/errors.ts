@@ -35,6 +35,13 @@ export const SERVER_RATE_EXCEEDED =
 export const LEADER_RATE_EXCEEDED =
   'rate limit exceeded for operation that can only be performed by the leader, try again later';
 
+/** Part of the error of a server that is behind. That begins with `NO_LEADER`, so that callers try another one. */
+export const LACKS_WITHDRAWAL = 'this server lacks a withdrawal of rights';
+
+export function behindText(lack: { readonly source: string }): string {
+  return `${NO_LEADER} confirms the rights: ${LACKS_WITHDRAWAL} in ${lack.source}, and refuses tokens and new calls until it has it; "mobius status" says why`;
+}
+
 /** The store has reached its quota; the HTTP server responds with 507. Only mobius has it. */
 export const STORE_FULL = 'The store has no room for this write';
 

@@ -2,6 +2,7 @@
 
 import type { Authorizer, Right } from '../../acl/authorizer.ts';
 import { refusalText } from '../../acl/refusal.ts';
+import type { Need } from '../../acl/token-cache.ts';
 import type { Demand } from '../../rpc/needs.ts';
 import type { HttpContext } from './context.ts';
 import { checkedStream, mayHaveWaited, withoutWaiting } from './lasting-rights.ts';
@@ -16,6 +17,8 @@ export interface Rights {
   readonly demands?: (context: HttpContext, name: string) => readonly Demand[];
   /** Limits the context to what the caller may see and change. */
   readonly seen?: (context: HttpContext, may: Authorizer) => Partial<HttpContext>;
+  /** `confirmed`: a client agent asks a server about the token, even if it has cached its rights. */
+  readonly token?: Need;
   /** Set if a refusal has no text. */
   readonly silent?: true;
 }
@@ -75,7 +78,7 @@ export function guarded(handler: Handler, needs: Rights): Handler {
       return new HttpError(403, refusalText((await acls.accessorOf?.(token)) ?? '', ...lacked));
     };
     const permitted = async (): Promise<Authorizer> => {
-      const may = await acls.resolve(token);
+      const may = await acls.resolve(token, needs.token);
       const rights = needs.demands?.(context, name) ?? [];
       const lacked = rights.find(([right, on]) => !may.allows(right, on));
       if (lacked === undefined) return may;

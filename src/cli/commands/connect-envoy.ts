@@ -31,8 +31,8 @@ export function connectEnvoyCommand(world: World): Command {
 Needs an Envoy on the PATH, and an agent with ports { grpc = 8502 }, which
 "mobius start" takes from a -config-file. A second Envoy on a host needs its
 own -admin-bind. Arguments after -- go to the Envoy, which also gets
---disable-hot-restart and --drain-strategy immediate unless they decide
-otherwise.
+--disable-hot-restart, --drain-strategy immediate and --drain-time-s 30 unless
+they decide otherwise.
 
 With ACLs, name a token that may write the service or the gateway, such as one
 of "mobius acl token create -service-identity=web": management.token is not

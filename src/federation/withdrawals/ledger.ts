@@ -5,6 +5,7 @@
  */
 
 import { DAY_MS } from '../../base/time.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import type { Withdrawal, WithdrawalKind } from '../../model/withdrawals/withdrawal.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
@@ -83,4 +84,10 @@ export async function writeAll<Item>(
   for (let at = 0; at < items.length; at += WRITES_AT_ONCE) {
     await Promise.all(items.slice(at, at + WRITES_AT_ONCE).map(write));
   }
+}
+
+/** The row of an entry, as the store would have it after a write at this index. */
+export function storedRowOf(entry: Withdrawal, index: number): SystemMetadataEntry {
+  const { name: Key } = rowOf(entry);
+  return { Key, Value: JSON.stringify(entry), CreateIndex: index, ModifyIndex: index };
 }

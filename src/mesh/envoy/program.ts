@@ -16,6 +16,8 @@ const DEFAULT_ARGS = [
   { args: ['--disable-hot-restart'], unless: /^--(restart-epoch|disable-hot-restart)(=|$)/ },
   // An open HTTP connection keeps the intentions with which it began, by default for minutes.
   { args: ['--drain-strategy', 'immediate'], unless: /^--drain-strategy([= ]|$)/ },
+  // So does an open TCP connection, by default for ten minutes.
+  { args: ['--drain-time-s', '30'], unless: /^--drain-time-s([= ]|$)/ },
 ];
 
 /** The first `envoy` in the folders of `path`; `undefined` if there is none. */

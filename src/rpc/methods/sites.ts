@@ -12,6 +12,8 @@ import { type ChangeMethod, OPERATOR_REMOVE } from './federation-change.ts';
 
 const SiteAnswer = struct({ Body: bytes });
 
+export const SITE_CALL_RIGHTS = [['operator:write'], ['acl:write']] as const;
+
 /** The site carries the call out with all rights, so the caller needs those that invite a site. */
 export const SITE_CALL: RpcMethod<SiteRequest, TypeOf<typeof SiteAnswer>> = {
   name: 'Site.Call',
@@ -20,7 +22,7 @@ export const SITE_CALL: RpcMethod<SiteRequest, TypeOf<typeof SiteAnswer>> = {
   // The records of the hub follow the effect of the method that is passed on, if they know it.
   effect: { does: 'change', object: ({ Site, Method }) => `${Site}: ${Method}` },
   sinceProtocol: 1,
-  needs: { rights: () => [['operator:write'], ['acl:write']] },
+  needs: { rights: () => SITE_CALL_RIGHTS },
 };
 
 /** Stands for a problem of a site, which may name its nodes and services and quote their checks. */

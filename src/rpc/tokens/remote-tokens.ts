@@ -9,7 +9,13 @@ import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { isExpired } from '../../acl/expiry.ts';
 import { RulesError } from '../../acl/parse.ts';
 import { refuseRootNames, TokenError } from '../../acl/store-tokens.ts';
-import { type Answer, type DownPolicy, TokenCache } from '../../acl/token-cache.ts';
+import {
+  type Answer,
+  type DownPolicy,
+  type Need,
+  TokenCache,
+  type TokenCacheOptions,
+} from '../../acl/token-cache.ts';
 import { rulesOf, tokenParts } from '../../acl/token-rules.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { Memo } from '../../base/memoize.ts';
@@ -25,6 +31,7 @@ import { same } from '../../state/store/same.ts';
 import { objectBytes } from '../../state/store/size.ts';
 import { Cache, type SharedPart } from '../../world/cache.ts';
 import type { Clock } from '../../world/world.ts';
+import { LACKS_WITHDRAWAL } from '../errors.ts';
 import type { RpcCaller, RpcMethod } from '../method.ts';
 import { ACL_POLICY_RESOLVE, ACL_ROLE_RESOLVE, ACL_TOKEN_READ } from '../methods/acl.ts';
 
@@ -35,7 +42,8 @@ const PARSED_POLICY_FACTOR = 5;
 /** How often the token is read again if its links change while they are being resolved. */
 const READS_MAX = 5;
 
-export interface RemoteTokensOptions {
+export interface RemoteTokensOptions
+  extends Pick<TokenCacheOptions<Answer>, 'position' | 'extensionMaxMs'> {
   readonly rpc: RpcCaller;
   readonly clock: Clock;
   readonly datacenter: string;
@@ -83,14 +91,16 @@ export class RemoteTokens {
       extendedMs: options.tokenTtlMs,
       whenDisabled: options.primaryDatacenter === undefined ? 'follow' : 'go on',
       isUnknown: ({ token }) => token.value === null,
-      ask: (secret, before) => this.#read(secret, before),
+      isRefusal: (text) => text.includes(LACKS_WITHDRAWAL),
+      ask: (secret, before, isDoubted) =>
+        this.#read(secret, before && isDoubted ? expired(before) : before),
     });
   }
 
   /** Rejects with a `TokenError` for a token that is unknown or has expired. */
-  async resolve(secret: string): Promise<Authorizer> {
+  async resolve(secret: string, need?: Need): Promise<Authorizer> {
     refuseRootNames(secret);
-    const found = await this.#rights.of(secret === '' ? ANONYMOUS_SECRET : secret);
+    const found = await this.#rights.of(secret === '' ? ANONYMOUS_SECRET : secret, need);
     if ('instead' in found) return found.instead;
     const token = found.token.value;
     if (token === null || isExpired(token, this.#options.clock))
@@ -199,6 +209,13 @@ export class RemoteTokens {
     this.#shared.set(policy.ID, policy, 0, [memoryOfPolicy(policy)]);
     return policy;
   }
+}
+
+/** The same rights, none of whose parts is fresh. */
+function expired({ token, roles, policies, authorizer }: Rights): Rights {
+  const old = <Value>({ value }: Part<Value>): Part<Value> => ({ value, untilMs: 0 });
+  const parts = { token: old(token), roles: old(roles), policies: old(policies) };
+  return { ...parts, freshUntilMs: 0, authorizer };
 }
 
 const POLICY_MEMORY = new Memo<ACLPolicy, SharedPart>();

@@ -33,6 +33,8 @@ export interface SecondaryTokensOptions {
   readonly tokenTtlMs: number;
   /** The setting `acl.enable_token_replication`. */
   readonly replicatesTokens: boolean;
+  /** The position of the latest withdrawal that the primary has announced. */
+  readonly position?: () => number;
 }
 
 interface Known extends Answer {

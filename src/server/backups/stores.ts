@@ -21,6 +21,7 @@ import type { BackupStore } from '../../federation/backups/store.ts';
 import { readNeighbour } from '../../federation/lineage/records.ts';
 import type { LineCounts } from '../../federation/lines/counts.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
+import type { RightsSource } from '../../state/store/amended-store.ts';
 import type { StoreSource } from '../../state/store/store.ts';
 import { guardedDisk, type Patience } from '../../world/guarded-disk.ts';
 import type { World } from '../../world/world.ts';
@@ -30,6 +31,8 @@ import { withCountedBackups } from './line-bytes.ts';
 import { shareStore } from './share.ts';
 
 export interface BackupDeps extends KeeperAccess {
+  /** The store with the removals of sites that this server has only in memory. */
+  readonly rights?: RightsSource | undefined;
   readonly settings: BackupSettings;
   readonly world: World;
   readonly node: string;

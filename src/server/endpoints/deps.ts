@@ -23,6 +23,7 @@ import type { RpcCaller } from '../../rpc/method.ts';
 import type { Obstacle } from '../../state/consensus.ts';
 import type { CommandType } from '../../state/fsm/command-types.ts';
 import type { Loss } from '../../state/fsm/primary-join.ts';
+import type { RightsSource } from '../../state/store/amended-store.ts';
 import type { QueryTimes } from '../../state/store/blocking-query.ts';
 import type { DryRunStore, StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
@@ -137,6 +138,8 @@ export interface ServerAcls extends Guard {
   readonly hasOwnTurns?: (secret: string) => boolean;
   /** The token of a request with this secret; `null` if it is unknown or has expired. */
   tokenOf(secret: string): ACLToken | null | Promise<ACLToken | null>;
+  /** `resolve` for a method that must also work while the server lacks a withdrawal. */
+  readonly resolveAnyway?: Guard['resolve'];
   /** False in a secondary that does not copy tokens: its servers each have a cache of them. */
   usesStoredTokens(): boolean;
   /** Whether the token is in this server's store. */
@@ -172,6 +175,8 @@ export interface ReadDeps {
   readonly datacenter: string;
   /** Without `dryRun`, config entries and transactions cannot be tried. */
   readonly store: StoreSource & Partial<DryRunStore>;
+  /** The store for decisions on rights, which `rights-read.ts` reads. Absent: `store`. */
+  readonly rights?: RightsSource | undefined;
   /** Absent: Consul's defaults. */
   readonly queryTimes?: QueryTimes;
   readonly clock: Clock;

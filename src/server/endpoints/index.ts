@@ -2,6 +2,8 @@
 
 import type { CASignRequest } from '../../model/ca/connect-ca.ts';
 import { RightsWatch } from '../../rpc/changed-rights.ts';
+import { isRoutine } from '../../rpc/effect.ts';
+import type { Guard } from '../../rpc/guard.ts';
 import { guarded } from '../../rpc/guard.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
 import { CONNECT_CA_SIGN } from '../../rpc/methods/connect-ca.ts';
@@ -106,10 +108,18 @@ export function guardedAll(
     const { AllowStale = false } = (request ?? {}) as { readonly AllowStale?: boolean };
     return untilReadable(deps, { AllowStale, RequireConsistent: false });
   };
-  const rights = new RightsWatch({ store, clock, resolve: (secret) => acls.resolve(secret) });
+  const resolve: Guard['resolve'] = (secret) => acls.resolve(secret);
+  const rights = new RightsWatch({ store: deps.rights ?? store, clock, resolve });
+  const lenient = { settings: acls.settings, resolve: acls.resolveAnyway ?? resolve };
   const isServer = (request: unknown) => isConsulServerAsking(deps, request as CASignRequest);
   return methods.map((served) => {
     const isProven = served.method.name === CONNECT_CA_SIGN.name ? isServer : undefined;
-    return guarded(served, acls, { store, clock, rights, untilCurrent, isProven });
+    const guard = servesRepair(served.method) ? lenient : acls;
+    return guarded(served, guard, { store, clock, rights, untilCurrent, isProven });
   });
+}
+
+/** Whether the status or the upkeep of a server needs the method, above all when that server is behind. */
+function servesRepair({ limitedAs, effect }: ServedMethod['method']): boolean {
+  return limitedAs === 'exempt' && (effect.does === 'read' || isRoutine(effect));
 }

@@ -30,6 +30,7 @@ import { applyIntention } from './intention-write.ts';
 import { collected } from './list.ts';
 import { answerRead, readable, withSteps } from './read.ts';
 import { prepareFilter } from './read-filter.ts';
+import { answerRightsRead } from './rights-read.ts';
 
 /** Callers compare the whole text. */
 const NOT_FOUND = 'Intention not found';
@@ -84,7 +85,7 @@ export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[]
       }
       const entries = request.Match?.Entries ?? [];
       if (entries.length > MATCH_NAMES_MAX) throw tooMuchToMatch(`${MATCH_NAMES_MAX} names`);
-      return answerRead(deps, request, origin, (reader) => {
+      return answerRightsRead(deps, request, origin, (reader) => {
         let addedBytes = 0;
         const matches = entries.map(({ Name }, at) => {
           const match = matchingIntentions(reader, side, Name);

@@ -8,14 +8,21 @@ import type { SiteLinksView } from '../../federation/sites/view.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { SiteStatus } from '../../model/federation/site.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
-import { SITE_CALL, SITE_LIST, SITE_LIST_OWN, SITE_LOOKUP } from '../../rpc/methods/sites.ts';
+import {
+  SITE_CALL,
+  SITE_CALL_RIGHTS,
+  SITE_LIST,
+  SITE_LIST_OWN,
+  SITE_LOOKUP,
+} from '../../rpc/methods/sites.ts';
+import { denied } from '../../rpc/needs.ts';
 import type { BackupDeps } from '../backups/stores.ts';
 import { callSite } from '../sites/calls.ts';
 import { refuseForeignKey } from '../sites/recovery-keys.ts';
 import { linkStatus, lookUp, siteStatus } from '../sites/status.ts';
 import type { Needs, ReadDeps } from './deps.ts';
 
-export interface SiteEndpointDeps extends ReadDeps, Needs<'rpc'> {
+export interface SiteEndpointDeps extends ReadDeps, Needs<'rpc' | 'acls'> {
   /** Absent on a server that can have no sites. */
   readonly siteLinks?: (() => SiteLinksView) | undefined;
   /** Absent on a server that has no backups. */
@@ -34,7 +41,11 @@ export function siteEndpoints(deps: SiteEndpointDeps): readonly ServedMethod[] {
   return [
     serve(SITE_CALL, async (call, { signal }) => {
       if (deps.backups !== undefined) await refuseForeignKey(deps.backups, call);
-      return callSite(siteLinks(), call, signal);
+      const answer = await callSite(siteLinks(), call, signal);
+      // A blocking query or a log waits in the site, which knows nothing of the caller's token.
+      const may = await deps.acls?.resolve(call.Token);
+      if (may && SITE_CALL_RIGHTS.some(([right]) => !may.allows(right))) throw denied();
+      return answer;
     }),
     serve(SITE_LOOKUP, ({ Name }) => {
       const known = lookUp(store.view(), siteLinks(), datacenter, Name);

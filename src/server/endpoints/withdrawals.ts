@@ -5,14 +5,15 @@ import { type ServedMethod, serve } from '../../rpc/method.ts';
 import { WITHDRAWAL_BARS, WITHDRAWAL_EXCHANGE } from '../../rpc/methods/withdrawals.ts';
 import { answerLedgerExchange } from '../withdrawals/exchange.ts';
 import type { Needs, WriteDeps } from './deps.ts';
-import { answerRead, leadingCurrent } from './read.ts';
+import { leadingCurrent } from './read.ts';
+import { answerRightsRead } from './rights-read.ts';
 
 export function withdrawalEndpoints(
   deps: WriteDeps & Needs<'lanMembers'>,
 ): readonly ServedMethod[] {
   return [
     serve(WITHDRAWAL_BARS, (request, origin) =>
-      answerRead(deps, request, origin, (reader) => readBars(reader, deps.datacenter)),
+      answerRightsRead(deps, request, origin, (reader) => readBars(reader, deps.datacenter)),
     ),
     serve(WITHDRAWAL_EXCHANGE, async (request) => {
       await leadingCurrent(deps);

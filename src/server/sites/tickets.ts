@@ -27,6 +27,7 @@ import { type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { KeeperRequest } from '../../model/federation/backup.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { type BackupDeps, keeperDirectoryOf } from '../backups/stores.ts';
+import { viewOfRights } from '../endpoints/rights-read.ts';
 import { hashOf } from '../joining/maker.ts';
 import { type InvitationRecord, storedInvitations } from '../joining/records.ts';
 
@@ -51,7 +52,7 @@ function wasNeverRemoved({ version, removed }: Site): boolean {
 
 /** Whether a host that shows `ticket` may list and download the backups of `owner`. */
 export async function opensBackups(deps: BackupDeps, owner: string, ticket: string) {
-  const [view, kept] = [deps.store.view(), keeperDirectoryOf(deps)];
+  const [view, kept] = [viewOfRights(deps), keeperDirectoryOf(deps)];
   const site = siteNamed(view, owner);
   if (site === undefined || wasNeverRemoved(site)) return kept.admits(owner, ticket);
   const isInvited = storedInvitations(view).some(

@@ -3,7 +3,7 @@
  * lost theirs in the ledger. The chart `holder-review` decides when.
  */
 
-import type { Authorizer } from '../../acl/authorizer.ts';
+import { type Authorizer, MANAGE_ALL } from '../../acl/authorizer.ts';
 import { DAY_MS } from '../../base/time.ts';
 import { expulsionsIn, membershipIndex } from '../../federation/members/records.ts';
 import { pruneLedger, recordWithdrawals, writeAll } from '../../federation/withdrawals/ledger.ts';
@@ -69,7 +69,20 @@ export async function reviewHolders(deps: ReviewDeps, suspects: readonly string[
   };
 }
 
-function* findLosses(deps: ReviewDeps, reader: StoreReader): Steps<readonly Loss[]> {
+/** The entries that a review would write, for a server that can hold them only in memory. */
+export function* listDueWithdrawals(
+  { datacenter, clock }: Pick<ReviewDeps, 'datacenter' | 'clock'>,
+  reader: StoreReader,
+): Steps<readonly Withdrawal[]> {
+  // Narrowed rules need a second review, and a rotated token has a successor that this server lacks.
+  const losses = yield* findLosses({ datacenter, rightsOf: () => MANAGE_ALL }, reader);
+  const due = losses.filter(({ holder, isCertain }) => isCertain || holder.purpose === '');
+  return entriesOf({ datacenter, clock }, due);
+}
+
+type LossDeps = Pick<ReviewDeps, 'datacenter' | 'rightsOf'>;
+
+function* findLosses(deps: LossDeps, reader: StoreReader): Steps<readonly Loss[]> {
   const expelled = expulsionsIn(reader).filter(({ Datacenter }) => Datacenter === deps.datacenter);
   const losses: Loss[] = [];
   for (const holder of checkedRecordsIn(reader, ROWS.holders)) {
@@ -86,7 +99,7 @@ function* findLosses(deps: ReviewDeps, reader: StoreReader): Steps<readonly Loss
 }
 
 function findLostRight(
-  { rightsOf }: ReviewDeps,
+  { rightsOf }: LossDeps,
   reader: StoreReader,
   { permit, accessorId, purpose, service, changesTokens }: Holder,
 ): Omit<Loss, 'holder'> | undefined {
@@ -108,16 +121,22 @@ function findSuccessor(reader: StoreReader, purpose: string): ACLToken | undefin
   return reader.scan(tables.aclTokensTable, '').find((token) => purposeOf(token) === purpose);
 }
 
-async function withdraw(deps: ReviewDeps, losses: readonly Loss[]): Promise<void> {
-  const { raftApply, store, clock, log, datacenter: Origin } = deps;
+function entriesOf(
+  { clock, datacenter: Origin }: Pick<ReviewDeps, 'datacenter' | 'clock'>,
+  losses: readonly Loss[],
+): readonly Withdrawal[] {
   const AtMs = Math.floor(clock.now());
-  const entries = losses.flatMap(({ holder: { marks, untilMs } }) =>
+  return losses.flatMap(({ holder: { marks, untilMs } }) =>
     marks.map((Name): Withdrawal => {
       const UntilMs = Math.max(untilMs, AtMs + LISTED_MS);
       return { Kind: 'certificates', Name, Origin, AtMs, UntilMs, IsRevived: false };
     }),
   );
-  await recordWithdrawals(raftApply, store.view(), entries);
+}
+
+async function withdraw(deps: ReviewDeps, losses: readonly Loss[]): Promise<void> {
+  const { raftApply, store, log } = deps;
+  await recordWithdrawals(raftApply, store.view(), entriesOf(deps, losses));
   await writeAll(losses, async ({ holder, reason }) => {
     // The holder may have got its right back meanwhile, and a certificate with a new mark.
     if (isStored(store.view(), holder)) await forget(deps, holder);

@@ -1,4 +1,4 @@
-/** Goal: an Envoy whose token is deleted during its stream gets no further configuration. */
+/** Goal: an Envoy whose token is deleted during its stream loses its listeners, and gets nothing more. */
 
 import { expect, it } from 'vitest';
 import { LISTENER_TYPE } from '../../../src/mesh/xds/envoy.ts';
@@ -29,13 +29,15 @@ it.each(['changes', 'whole state'] as const)('ends a stream of the form "%s"', a
   const [deleted, kept] = [await start(), await start()];
   await register([]);
   await agent.write(`acl/token/${deleted.AccessorID}`, undefined, 'DELETE');
+  await simulation.run(3_000);
+  expect(deleted.envoy.has.get(LISTENER_TYPE)?.size).toBe(0);
   await register([{ DestinationName: 'api', LocalBindPort: 9191 }]);
   const seen = [deleted, kept].map(({ envoy }) => [
     envoy.has.get(LISTENER_TYPE)?.size,
     envoy.status?.code,
   ]);
   expect(seen).toEqual([
-    [1, 'Unauthenticated'],
+    [0, 'Unauthenticated'],
     [2, undefined],
   ]);
 });

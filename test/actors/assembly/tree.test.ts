@@ -100,6 +100,10 @@ describe('the tree of an agent', () => {
           primary-announcer
           charter-watch
           upkeep
+          position-watch.group
+          position-announcer.lan
+          position-watch.primary
+          position-announcer.wan
           link-trials
           precautions
           beside-consul

@@ -42,6 +42,7 @@ it('every state and transition is reached; nothing is sent without a configurati
       request({ nonce: '00000001' }),
       changed,
       emptied,
+      { type: 'right.withdrawn' },
       { type: 'stream.ended' },
     ],
     key: ({ proxy }) => proxy,

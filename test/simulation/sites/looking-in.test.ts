@@ -285,3 +285,21 @@ describe('a command with the name of a site', () => {
     expect(silent).toEqual([]);
   });
 });
+
+test('a log and a blocking query deliver nothing after their token is deleted', async () => {
+  const { scene, hub, shop } = await openShop(5);
+  const rights = { Policies: [{ Name: 'global-management' }] };
+  const { SecretID, AccessorID } = await scene.json(hub, 'PUT', '/v1/acl/token', rights);
+  const monitor = begin(scene, hub, 'monitor -datacenter=shop -log-level=debug', SecretID);
+  await scene.own(shop, 'PUT', '/v1/kv/price', '1');
+  const [{ ModifyIndex }] = await scene.own(shop, 'GET', '/v1/kv/price');
+  const query = hub.request(SecretID, 'GET', `/v1/kv/price?dc=shop&index=${ModifyIndex}`);
+  await scene.simulation.run(5 * SECOND_MS);
+  await scene.json(hub, 'DELETE', `/v1/acl/token/${AccessorID}`);
+  const seen = monitor.text();
+  await scene.own(shop, 'PUT', '/v1/kv/price', '2');
+  await scene.own(shop, 'PUT', '/v1/agent/service/register', { Name: 'later' });
+  expect(await scene.simulation.settle(query)).toMatchObject({ status: 403 });
+  const { exit, text } = await monitor.end();
+  expect([exit, text.slice(seen.length)]).toEqual([1, expect.stringMatching(/^.*ACL not found/)]);
+});

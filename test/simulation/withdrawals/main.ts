@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { bundleWorker, Player } from '../everything/simulated/player.ts';
 import { CASES } from './play.ts';
 import { POSITIONS } from './setting.ts';
+import { SITUATIONS } from './situations.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -18,7 +19,7 @@ const { values, positionals } = parseArgs({
   },
 });
 
-const known: readonly string[] = [...POSITIONS, ...CASES];
+const known: readonly string[] = [...POSITIONS, ...CASES, ...SITUATIONS];
 const unknown = positionals.find((word) => !known.includes(word));
 if (unknown !== undefined) throw new Error(`${unknown} is none of ${known.join(', ')}`);
 
@@ -27,13 +28,21 @@ function namedOrAll<Name extends string>(all: readonly Name[]): readonly Name[] 
   return named.length > 0 ? named : all;
 }
 
+const situations = SITUATIONS.filter((name) => positionals.includes(name));
+const cases = namedOrAll(CASES);
+const orders =
+  situations.length > 0
+    ? situations.map((situation) => [situation, { situation }] as const)
+    : namedOrAll(POSITIONS).map(
+        (position) => [position, { withdrawals: { position, cases } }] as const,
+      );
+
 const bundle = await bundleWorker(values.bug);
 const player = new Player(bundle);
 const first = Number(values.seed);
 for (let seed = first; seed < first + Number(values.seeds); seed += 1) {
-  for (const position of namedOrAll(POSITIONS)) {
-    const withdrawals = { position, cases: namedOrAll(CASES) };
-    const played = await player.play({ seed, withdrawals, withLogs: values.logs !== undefined });
+  for (const [position, order] of orders) {
+    const played = await player.play({ seed, ...order, withLogs: values.logs !== undefined });
     if (values.story) console.log(played.story.join('\n'));
     const verdict = played.violation === undefined ? 'passes' : `fails:\n${played.violation}`;
     console.log(`seed ${seed}, ${position} (${Math.round(played.cpuMs / 1000)} s) ${verdict}`);

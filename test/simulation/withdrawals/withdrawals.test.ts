@@ -9,16 +9,8 @@ import { bundleWorker, Player } from '../everything/simulated/player.ts';
 import { CASES, type Case } from './play.ts';
 import { POSITIONS } from './setting.ts';
 
-/** The cases that are played unless `MOBIUS_WITHDRAWALS` names others. */
-const USUAL: readonly Case[] = ['reach-remove', 'equal-intention'];
-
-function chosenCases(): readonly Case[] {
-  const names = process.env['MOBIUS_WITHDRAWALS']?.split(',');
-  if (names === undefined) return USUAL;
-  const unknown = names.find((name) => name !== 'all' && !CASES.some((one) => one === name));
-  if (unknown !== undefined) throw new Error(`${unknown} is none of all, ${CASES.join(', ')}`);
-  return CASES.filter((one) => names.includes(one) || names.includes('all'));
-}
+/** One case for each path by which a withdrawal travels. All cases together take half a minute. */
+const FEW: readonly Case[] = ['intention-deny', 'expel-caller', 'place-remove'];
 
 let player: Player;
 
@@ -32,9 +24,11 @@ beforeAll(async () => {
   };
 });
 
-describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
+// The seeds take the positions in turn, and play all cases in that one.
+describe.each(seeds([1], [2, 3, 4, 5, 6, 7]))('seed %i', (seed) => {
   test.each(POSITIONS)('caller %s', { timeout: 900_000 }, async (position) => {
-    const withdrawals = { position, cases: chosenCases() };
+    const isChosen = position === POSITIONS.at((seed - 1) % POSITIONS.length);
+    const withdrawals = { position, cases: isChosen ? CASES : FEW };
     const { violation, story } = await player.play({ seed, withdrawals, withLogs: false });
     if (violation !== undefined) expect.fail([...story, '', violation].join('\n'));
   });

@@ -13,6 +13,7 @@ export function kindsOf(names = ''): readonly string[] {
 
 /** By file: the kinds that the product makes while it runs, and that it expects. */
 export const PRODUCED_IN: KindsBy = {
+  'simulation/withdrawals/behind.test.ts': 'server.behind',
   'actors/acl/replication-check.test.ts': 'copy.stopped.token',
   'federation/backups/health.test.ts': `
     backup.failing backup.missing backup.no-copy backup.old backup.retention backup.unmirrored`,
@@ -88,6 +89,7 @@ export const PRODUCED_IN: KindsBy = {
 
 /** For a file that plays a table: the file that has the rows with their expectations. */
 export const ROWS_OF: Readonly<Record<string, string>> = {
+  'simulation/withdrawals/behind.test.ts': 'simulation/withdrawals/situations.ts',
   'simulation/diagnosis/explain-table.test.ts': 'support/faults/table.ts',
   'simulation/diagnosis/status-table.test.ts': 'support/faults/status-table.ts',
 };

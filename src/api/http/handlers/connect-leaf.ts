@@ -30,7 +30,7 @@ export const CONNECT_LEAF_ROUTES = routesOf({
       ),
     },
     // Checked before any cache is read, because the response contains a private key.
-    rights: onName('service:write'),
+    rights: { ...onName('service:write'), token: 'confirmed' },
     reply: leafJson,
     handler: leaf,
   },

@@ -424,6 +424,18 @@ export const SERVER_PROBLEMS = {
     remedy: () =>
       advice`Free space there, or repair the disk or its permissions. The server recovers without a restart.`,
   }),
+  'server.behind': problem({
+    ...OF_SERVER,
+    means:
+      'a server has heard of a [withdrawal](../concepts/withdrawals.md#behind-or-alone) that it has not been able to get for a minute',
+    health: 'critical',
+    fields: { ...SERVER, source: 'name', error: 'text' },
+    heeds: 'nothing',
+    cause: ({ datacenter, node, source, error }) =>
+      `${node} in ${datacenter} refuses tokens and new calls, because it cannot get a right that ${source} has withdrawn: ${error}.`,
+    remedy: ({ node, source }) =>
+      advice`Let ${node} reach the leader of ${source} again. It recovers without a restart.`,
+  }),
   'server.data-differs': problem({
     ...OF_SERVER,
     means:

@@ -11,13 +11,14 @@ import { denied } from '../../../rpc/needs.ts';
 import { policyById, roleById } from '../../../state/store/index.ts';
 import type { ReadDeps, ServerAcls } from '../deps.ts';
 import { queryMeta, readable } from '../read.ts';
+import { viewOfRights } from '../rights-read.ts';
 
 export function resolveEndpoints(deps: ReadDeps, acls: ServerAcls): readonly ServedMethod[] {
   return [
     serve(method.ACL_POLICY_RESOLVE, async (request) => {
       await readable(deps, request);
       const token = await callersToken(acls, request.Token);
-      const view = deps.store.view();
+      const view = viewOfRights(deps);
       const roles = (token.Roles ?? []).flatMap(({ ID }) => roleById(view, ID).result ?? []);
       const links = [token, ...roles].flatMap(({ Policies }) => Policies ?? []);
       const ids = requireOwn(request.PolicyIDs, links);
@@ -28,7 +29,7 @@ export function resolveEndpoints(deps: ReadDeps, acls: ServerAcls): readonly Ser
     serve(method.ACL_ROLE_RESOLVE, async (request) => {
       await readable(deps, request);
       const ids = requireOwn(request.RoleIDs, (await callersToken(acls, request.Token)).Roles);
-      const view = deps.store.view();
+      const view = viewOfRights(deps);
       const Roles = ids.flatMap((id) => roleById(view, id).result ?? []);
       return { Roles, ...queryMeta(deps, 0) };
     }),

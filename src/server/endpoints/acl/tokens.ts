@@ -28,6 +28,7 @@ import { type GoTime, goTimeFromUnixMs, isZeroTime } from '../../../wire/msgpack
 import { serveWrite } from '../../history/authors.ts';
 import type { Needs, WriteDeps } from '../deps.ts';
 import { answerRead, withSteps } from '../read.ts';
+import { answerRightsRead } from '../rights-read.ts';
 import { expandedToken, NOT_EXPANDED } from './expanded.ts';
 import { each, freshUuid, preparedIdentities, TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { policyLinks, roleLinks, written } from './policies.ts';
@@ -40,7 +41,7 @@ export function tokenEndpoints(deps: TokenDeps): readonly ServedMethod[] {
   const { clock } = deps;
   return [
     serve(method.ACL_TOKEN_READ, async (request, origin) =>
-      answerRead(deps, request, origin, (reader) => {
+      answerRightsRead(deps, request, origin, (reader) => {
         const read = request.TokenIDType === 'accessor' ? tokenByAccessor : tokenBySecret;
         const { index, result } = read(reader, request.TokenID);
         const Token = result === null || isExpired(result, clock) ? null : result;

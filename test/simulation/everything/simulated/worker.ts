@@ -1,7 +1,8 @@
 /** A process that plays the seeds which it is sent in the simulator, and reports each. */
 
-import { HOUR_MS } from '../../../../src/base/time.ts';
+import { DAY_MS, HOUR_MS } from '../../../../src/base/time.ts';
 import { type Docket, playWithdrawals } from '../../withdrawals/play.ts';
+import { playSituation, type Situation } from '../../withdrawals/situations.ts';
 import { playImages } from '../images/play.ts';
 import { playFailures } from '../lasting/failure-table.ts';
 import { type LastingOptions, playLasting } from '../lasting/play.ts';
@@ -28,6 +29,8 @@ export interface Order {
   readonly images?: string | undefined;
   /** Plays only these cases of the judge of withdrawals. */
   readonly withdrawals?: Docket;
+  /** Plays only this situation of a place that is behind or alone. */
+  readonly situation?: Situation;
   readonly withLogs: boolean;
 }
 
@@ -45,6 +48,7 @@ process.on('uncaughtException', (error) => uncaught(error));
 
 function playOrder(scene: Scene, order: Order): Promise<void> {
   const { pair, rotations, lasting, failures, images, withdrawals } = order;
+  if (order.situation !== undefined) return playSituation(scene, order.situation);
   if (withdrawals !== undefined) return playWithdrawals(scene, withdrawals);
   if (pair !== undefined) return playPair(scene, pair);
   if (rotations !== undefined) return playRotations(scene, rotations);
@@ -63,10 +67,12 @@ async function resultOf(order: Order): Promise<Result> {
   const scene = new Scene(stage, seed);
   uncaught = (error) => scene.beside(Promise.reject(error));
   const playing = playOrder(scene, order);
-  const violation = await stage.simulation.settle(playing, 2 * HOUR_MS).then(
-    () => undefined,
-    (error: Error) => (error instanceof Violation ? error.message : (error.stack ?? `${error}`)),
-  );
+  const violation = await stage.simulation
+    .settle(playing, order.situation ? 30 * DAY_MS : 2 * HOUR_MS)
+    .then(
+      () => undefined,
+      (error: Error) => (error instanceof Violation ? error.message : (error.stack ?? `${error}`)),
+    );
   const { user, system } = process.cpuUsage(began);
   const logged = withLogs ? stage.hosts : [];
   return {

@@ -1,0 +1,35 @@
+/**
+ * Goal: a host that hears of a withdrawal applies it or stops granting, and a place that hears nothing
+ * goes on. `situations.ts` has the plays.
+ */
+
+import { describe, expect, test } from 'vitest';
+import { DAY_MS } from '../../../src/base/time.ts';
+import { seeds } from '../../support/seeds.ts';
+import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
+import { Scene } from '../everything/scene.ts';
+import { SimulatedStage } from '../everything/simulated/stage.ts';
+import { playSituation, SITUATIONS, type Situation } from './situations.ts';
+
+useRepeatableSignatures();
+
+async function expectToPass(seed: number, situation: Situation): Promise<void> {
+  const stage = new SimulatedStage(seed);
+  const scene = new Scene(stage, seed);
+  await stage.simulation
+    .settle(playSituation(scene, situation), 30 * DAY_MS)
+    .catch((error: Error) => expect.fail([...scene.story, '', error.stack].join('\n')));
+}
+
+/** These play an hour or a week, and so only before a release. */
+const isSlow = (name: Situation): boolean => /^(hour|week)-/.test(name);
+
+describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
+  test.each(SITUATIONS.filter((name) => !isSlow(name)))('%s', (name) => expectToPass(seed, name));
+});
+
+test.runIf(process.env['MOBIUS_FIXED_SEEDS'] === 'all').each(SITUATIONS.filter(isSlow))(
+  '%s',
+  { timeout: 3_600_000 },
+  (name) => expectToPass(1, name),
+);

@@ -1,0 +1,270 @@
+/**
+ * Plays a withdrawal that cannot arrive in the usual way. A host that hears of it must apply it or stop
+ * granting. A place that hears nothing must go on.
+ */
+
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import type { Use } from '../../../src/model/rights.ts';
+import type { Node } from '../everything/node.ts';
+import { addDatacenter, addNode, found } from '../everything/operations/join.ts';
+import { answerOf, ask, insist } from '../everything/operator.ts';
+import { type Datacenter, type Scene, Violation } from '../everything/scene.ts';
+import type { Undo } from '../everything/stage.ts';
+import { addClient, expose, firstServer, type Holder, reach } from './setting.ts';
+import { USES } from './uses.ts';
+import { tokenHolder } from './ways.ts';
+
+/** A server that hears of a withdrawal has a minute to get it, and gossip takes some seconds. */
+const BEHIND_MS = MINUTE_MS + 10 * SECOND_MS;
+const WITHDRAWN_MS = 5 * SECOND_MS;
+
+const PLAYS = {
+  'cut-off-server': cutOffServer,
+  'hung-follower': hungFollower,
+  'full-secondary': fullSecondary,
+  'cut-off-client': (scene) => cutOffClient(scene, false),
+  'hour-of-client': (scene) => cutOffClient(scene, true),
+  'cut-off-spoke': (scene) => withoutLine(scene, 'spoke', 4 * MINUTE_MS),
+  'week-of-site': (scene) => withoutLine(scene, 'site', 7 * DAY_MS),
+  'week-of-spoke': (scene) => withoutLine(scene, 'spoke', 7 * DAY_MS),
+  'minutes-without-leader': (scene) => withoutLeader(scene, 5 * MINUTE_MS),
+  'week-without-leader': (scene) => withoutLeader(scene, 7 * DAY_MS),
+} satisfies Record<string, (scene: Scene) => Promise<void>>;
+
+export type Situation = keyof typeof PLAYS;
+export const SITUATIONS = Object.keys(PLAYS) as readonly Situation[];
+
+export async function playSituation(scene: Scene, situation: Situation): Promise<void> {
+  const playing = found(scene, { name: 'east', kind: 'hub', token: '', nodes: [] });
+  await Promise.race([playing.then(() => PLAYS[situation](scene)), scene.violated]);
+}
+
+/** A use that has been seen to work. */
+interface Probe {
+  readonly text: string;
+  works(): Promise<boolean>;
+}
+
+async function probe(scene: Scene, holder: Holder, use: Use): Promise<Probe> {
+  const text = `the ${use} of ${holder.name} on ${holder.node.name}`;
+  const { works } = await USES[use](scene, holder);
+  await untilWorking(scene, [{ text, works }]);
+  return { text, works };
+}
+
+async function untilWorking(scene: Scene, probes: readonly Probe[]): Promise<void> {
+  for (const { text, works } of probes) {
+    await scene.until(text, async () => ((await works()) ? undefined : 'it does not work'));
+  }
+}
+
+async function demand(wanted: 'work' | 'fail', when: string, probes: readonly Probe[]) {
+  const working = await Promise.all(probes.map((one) => one.works()));
+  const wrong = probes.filter((_, at) => working[at] !== (wanted === 'work'));
+  if (wrong.length === 0) return;
+  throw new Violation(
+    `${when}, these should ${wanted}: ${wrong.map(({ text }) => text).join('; ')}`,
+  );
+}
+
+/** A new service on `server`, and a caller of it on `desk` that has a token of its own. */
+async function addUser(scene: Scene, name: string, desk: Node, server: Node) {
+  const service = await expose(scene, server, [name]);
+  const ends = { from: desk.datacenter, to: server.datacenter, position: 'local' } as const;
+  const { holder, token } = await tokenHolder({ scene, desk, server, ...ends }, name, service);
+  const path = `/v1/acl/token/${token.AccessorID}`;
+  return {
+    holder,
+    deny: (at: Node) =>
+      insist(scene, at, ['intention create', '-replace', '-deny', name, service.name]),
+    allow: (at: Node) => insist(scene, at, ['intention create', '-replace', name, service.name]),
+    deleteToken: (at: Node) => answerOf(scene, at, { method: 'DELETE', path }),
+  };
+}
+
+/** Resolves with the leader and the two followers of the primary. */
+async function growToThree(scene: Scene): Promise<readonly [Node, Node, Node]> {
+  const { primary } = scene;
+  for (let more = 0; more < 2; more += 1) await addNode(scene, primary, 'server');
+  await scene.until('Three voters', async () => scene.claims.get('servers of east')?.doubt());
+  const { text } = await answerOf(scene, primary, { path: '/v1/status/leader' });
+  const leads = ({ host }: Node): number => Number(text.includes(`${host.address}:`));
+  return primary.nodes.toSorted((a, b) => leads(b) - leads(a)) as [Node, Node, Node];
+}
+
+function separate(scene: Scene, one: readonly Node[], other: readonly Node[]): Undo {
+  const [these, those] = [one.map(({ host }) => host), other.map(({ host }) => host)];
+  scene.say(`Fault: ${one.map(({ name }) => name)} loses ${other.map(({ name }) => name)}.`);
+  const undos = [scene.stage.cut(these, those), scene.stage.cut(those, these)];
+  return () => {
+    for (const undo of undos) undo();
+  };
+}
+
+/** A server loses its two neighbours. A client agent and a site still reach all three. */
+async function cutOffServer(scene: Scene): Promise<void> {
+  const servers = await growToThree(scene);
+  // By the seed, it is the leader or a follower.
+  const cutOff = servers[scene.seed % 3] as Node;
+  const others = servers.filter((one) => one !== cutOff) as [Node, Node];
+  const [app, shop] = [await addClient(scene, scene.primary), await addDatacenter(scene, 'site')];
+  const denied = await addUser(scene, 'web', app, cutOff);
+  const reader = await addUser(scene, 'reader', cutOff, others[0]);
+  const innocent = await addUser(scene, 'office', cutOff, cutOff);
+  const elsewhere = await addUser(scene, 'pay', app, others[0]);
+  const service = await expose(scene, cutOff, [`till@${shop.name}`]);
+  const till = { name: 'till', node: firstServer(shop), service, token: shop.token };
+  const withdrawn = [
+    await probe(scene, denied.holder, 'new call'),
+    await probe(scene, await reach(scene, till), 'new call'),
+    await probe(scene, reader.holder, 'stale read'),
+    await probe(scene, reader.holder, 'private key'),
+  ];
+  const here = [await probe(scene, innocent.holder, 'stale read')];
+  const healthy = [
+    await probe(scene, elsewhere.holder, 'new call'),
+    await probe(scene, elsewhere.holder, 'stale read'),
+  ];
+  await scene.stage.pause(10 * SECOND_MS);
+
+  const heal = separate(scene, [cutOff], others);
+  await insist(scene, others[0], ['intention create', 'newcomer', service.name]);
+  await scene.stage.pause(BEHIND_MS + 10 * SECOND_MS);
+  await demand('work', 'After nothing but a new grant', here);
+
+  await denied.deny(others[0]);
+  await reader.deleteToken(others[0]);
+  await insist(scene, others[0], ['federation remove', '-yes', shop.name]);
+  await scene.stage.pause(BEHIND_MS);
+  await demand('fail', 'A minute after the withdrawals', [...withdrawn, ...here]);
+  await demand('work', 'Beside a server that is behind', healthy);
+  const refusal = await ask(cutOff, 'GET', '/v1/kv/any?stale');
+  const status = await cutOff.host.run(['status', '-format=json', `-data-dir=${cutOff.dataDir}`]);
+  if (!/lacks a withdrawal/.test(refusal.text) || !status.stdout.includes('server.behind'))
+    throw new Violation(
+      `The server does not say why:\n${refusal.text}\n${status.stdout}${status.stderr}`,
+    );
+
+  heal();
+  await untilWorking(scene, [...here, await probe(scene, innocent.holder, 'new call')]);
+  await demand('fail', 'After the partition', withdrawn);
+}
+
+/** The follower applies nothing more, but reaches its leader. */
+async function hungFollower(scene: Scene): Promise<void> {
+  const [leader, follower] = await growToThree(scene);
+  await applyInMemory(scene, leader, follower, () => follower.host.hangDisk());
+}
+
+async function fullSecondary(scene: Scene): Promise<void> {
+  const server = firstServer(await addDatacenter(scene, scene.seed % 2 === 0 ? 'hub' : 'spoke'));
+  await applyInMemory(scene, firstServer(scene.primary), server, () => server.host.fillDisk());
+}
+
+/** `stuck` cannot store what is withdrawn at `writer`. Only the holders may notice the withdrawals. */
+async function applyInMemory(scene: Scene, writer: Node, stuck: Node, breakDisk: () => Undo) {
+  const denied = await addUser(scene, 'web', writer, stuck);
+  const reader = await addUser(scene, 'reader', stuck, stuck);
+  const innocent = await addUser(scene, 'office', stuck, stuck);
+  const newCall = await probe(scene, denied.holder, 'new call');
+  const withdrawn = [
+    newCall,
+    await probe(scene, denied.holder, 'open call'),
+    await probe(scene, reader.holder, 'open call'),
+    await probe(scene, reader.holder, 'stale read'),
+    await probe(scene, reader.holder, 'private key'),
+  ];
+  const kept = [
+    await probe(scene, innocent.holder, 'new call'),
+    await probe(scene, innocent.holder, 'open call'),
+    await probe(scene, innocent.holder, 'stale read'),
+  ];
+  await scene.stage.pause(10 * SECOND_MS);
+
+  scene.say(`Fault: the disk of ${stuck.name} takes no writes.`);
+  const repair = breakDisk();
+  await denied.deny(writer);
+  await reader.deleteToken(writer);
+  // The second withdrawal waits for the next announcement, and the simulator gossips slowly.
+  await scene.stage.pause(2 * WITHDRAWN_MS);
+  await demand('fail', 'Ten seconds after the withdrawals', withdrawn);
+  await scene.stage.pause(2 * BEHIND_MS);
+  await demand('fail', 'Two minutes later', withdrawn);
+  await demand('work', 'While the withdrawals are only in memory', kept);
+
+  await denied.allow(writer);
+  repair();
+  await untilWorking(scene, [newCall]);
+  await demand('fail', 'After the repair', withdrawn.slice(1));
+  await demand('work', 'After the repair', kept);
+}
+
+/** A client agent that reaches no server hands out no keys, and trusts other rights for an hour. */
+async function cutOffClient(scene: Scene, waitsAnHour: boolean): Promise<void> {
+  const server = firstServer(scene.primary);
+  const app = await addClient(scene, scene.primary);
+  const { holder } = await addUser(scene, 'web', app, server);
+  // The tokens of the agent's own sidecars go on.
+  await insist(scene, app, ['reach', '-remove', `${holder.port}`]);
+  const key = await probe(scene, holder, 'private key');
+  const request = { token: holder.token ?? '', method: 'GET', path: '/v1/agent/self' } as const;
+  const works = async () => (await app.host.request(request)).status === 200;
+  const ownRoute = { text: 'a request to the agent itself', works };
+  await untilWorking(scene, [ownRoute]);
+  separate(scene, [app], [server]);
+  await scene.stage.pause(MINUTE_MS);
+  await demand('fail', 'Without a server', [key]);
+  await untilWorking(scene, [ownRoute]);
+  if (!waitsAnHour) return;
+  await scene.stage.pause(HOUR_MS);
+  await demand('fail', 'After an hour without a server', [ownRoute]);
+}
+
+async function ownWork(scene: Scene, desk: Node, server: Node): Promise<readonly Probe[]> {
+  const { holder } = await addUser(scene, 'till', desk, server);
+  const uses = ['new call', 'open call', 'stale read'] as const;
+  const probes: Probe[] = [];
+  for (const use of uses) probes.push(await probe(scene, holder, use));
+  await scene.stage.pause(10 * SECOND_MS);
+  return probes;
+}
+
+async function keepWorking(scene: Scene, probes: readonly Probe[], forMs: number): Promise<void> {
+  const stepMs = Math.min(forMs / 10, HOUR_MS);
+  for (let overMs = stepMs; overMs <= forMs; overMs += stepMs) {
+    await scene.stage.pause(stepMs);
+    await demand('work', `After ${(overMs / HOUR_MS).toFixed(2)} hours`, probes);
+  }
+}
+
+/** The hub withdraws a right that the place cannot hear of. */
+async function withoutLine(scene: Scene, kind: 'site' | 'spoke', forMs: number): Promise<void> {
+  const hub = firstServer(scene.primary);
+  const place: Datacenter = await addDatacenter(scene, kind);
+  const server = firstServer(place);
+  const other = await addUser(scene, 'web', hub, hub);
+  const probes = await ownWork(scene, server, server);
+  separate(scene, [server], [hub]);
+  await other.deleteToken(hub);
+  // The hub has nothing more to do in this play, and would double its cost.
+  if (forMs > HOUR_MS) hub.retire();
+  await keepWorking(scene, probes, forMs);
+}
+
+async function withoutLeader(scene: Scene, forMs: number): Promise<void> {
+  const [leader, survivor, third] = await growToThree(scene);
+  if (forMs > HOUR_MS) await lengthenCertificates(scene);
+  const other = await addUser(scene, 'web', leader, leader);
+  await other.deleteToken(leader);
+  const probes = await ownWork(scene, survivor, survivor);
+  for (const lost of [leader, third]) lost.retire();
+  await keepWorking(scene, probes, forMs);
+}
+
+/** Only a leader signs certificates, and by default they last for 72 hours. */
+async function lengthenCertificates(scene: Scene): Promise<void> {
+  const path = '/v1/connect/ca/configuration';
+  const { Provider, Config } = JSON.parse((await answerOf(scene, scene.primary, { path })).text);
+  const body = JSON.stringify({ Provider, Config: { ...Config, LeafCertTTL: '720h' } });
+  await answerOf(scene, scene.primary, { method: 'PUT', path, body });
+}
