@@ -59,6 +59,20 @@ it('signs the example of a GET in the documentation of S3', () => {
   );
 });
 
+it.each([
+  ['STANDARD', undefined],
+  ['GLACIER_IR', undefined],
+  ['GLACIER', true],
+  ['DEEP_ARCHIVE', true],
+])('tells from the storage class %s whether a backup is archived', async (name, isArchived) => {
+  const [head, body] = page('one');
+  const { list } = await answering([
+    head,
+    body.replace('</Size>', `$&<StorageClass>${name}</StorageClass>`),
+  ]);
+  expect((await list(VARIABLES)).map((one) => one.isArchived)).toEqual([isArchived]);
+});
+
 it('reads all pages of a list', async () => {
   const more =
     '<IsTruncated>true</IsTruncated><NextContinuationToken>a&amp;b=</NextContinuationToken>';
