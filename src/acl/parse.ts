@@ -40,6 +40,15 @@ const ENTERPRISE_RULES: ReadonlySet<NamedResource> = new Set(['key', 'node', 'se
 /** Rules of Consul 1.17 to 1.19 for a catalog that was given up. They apply to nothing here. */
 const WITHOUT_RESOURCE = ['identity', 'identity_prefix'];
 
+/** The blocks that only Consul Enterprise applies. Its free edition skips them. */
+const ENTERPRISE_BLOCKS = ['namespace', 'namespace_prefix', 'partition', 'partition_prefix'];
+
+/** `isHarmless`: the part could only have granted more, so a new policy may have it. */
+interface Doubt {
+  readonly text: string;
+  readonly isHarmless?: true;
+}
+
 /**
  * Parses rules that are stored already. Keys match in any letter case, as in Consul. Throws a
  * `RulesError`.
@@ -50,18 +59,20 @@ export function parseRules(text: string, syntax: RulesSyntax = 'current'): Polic
 
 /** The parts of valid rules that have no effect, or no clear one. Throws a `RulesError`. */
 export function doubtsAbout(text: string, syntax: RulesSyntax = 'current'): readonly string[] {
-  const doubts: string[] = [];
+  const doubts: Doubt[] = [];
   rulesIn(text, syntax, doubts);
-  return [...new Set(doubts)];
+  return [...new Set(doubts.map((doubt) => doubt.text))];
 }
 
 /** Throws a `RulesError` unless all of the text is understood: a skipped part might deny access. */
 export function checkNewRules(text: string): void {
-  const [doubt] = doubtsAbout(text);
+  const doubts: Doubt[] = [];
+  rulesIn(text, 'current', doubts);
+  const doubt = doubts.find(({ isHarmless }) => !isHarmless)?.text;
   if (doubt !== undefined) throw new RulesError(`Failed to parse ACL rules: ${doubt}`);
 }
 
-function rulesIn(text: string, syntax: RulesSyntax, doubts: string[]): PolicyRules {
+function rulesIn(text: string, syntax: RulesSyntax, doubts: Doubt[]): PolicyRules {
   const places = NAMED_RESOURCES.flatMap((resource): readonly Place[] =>
     syntax === 'legacy'
       ? [{ key: resource, resource, match: 'prefix' }]
@@ -74,7 +85,11 @@ function rulesIn(text: string, syntax: RulesSyntax, doubts: string[]): PolicyRul
   const file = byKey(parsedFile(text));
   for (const key of file.keys()) {
     if (known.includes(key) || WITHOUT_RESOURCE.includes(key)) continue;
-    doubts.push(`unknown rule ${JSON.stringify(key)}: the rules are ${known.join(', ')}`);
+    if (ENTERPRISE_BLOCKS.includes(key)) {
+      doubts.push(doubtOfEnterprise(key, file.get(key)));
+      continue;
+    }
+    doubts.push({ text: `unknown rule ${JSON.stringify(key)}: the rules are ${known.join(', ')}` });
   }
   const named = places.flatMap((place) => rulesUnder(file.get(place.key) ?? [], place, doubts));
   const plain: PlainRule[] = [];
@@ -88,6 +103,18 @@ function rulesIn(text: string, syntax: RulesSyntax, doubts: string[]): PolicyRul
     plain.push({ resource, level });
   }
   return { named, plain };
+}
+
+function doubtOfEnterprise(key: string, blocks: unknown): Doubt {
+  const skipped = `${JSON.stringify(key)} is a block of Consul Enterprise, which is skipped`;
+  return mentionsDenial(blocks)
+    ? { text: `${skipped}, and it has a denial: move its rules out of the block` }
+    : { text: skipped, isHarmless: true };
+}
+
+function mentionsDenial(value: unknown): boolean {
+  if (typeof value === 'object' && value !== null) return Object.values(value).some(mentionsDenial);
+  return levelOf(value, 'key') === 'deny';
 }
 
 function parsedFile(text: string): HclObject {
@@ -110,10 +137,11 @@ function byKey(object: HclObject): ReadonlyMap<string, readonly unknown[]> {
 }
 
 /** The value of a key that takes one. Of several, `deny` applies, else the last one. */
-function oneOf(values: readonly unknown[] | undefined, what: string, doubts: string[]): unknown {
+function oneOf(values: readonly unknown[] | undefined, what: string, doubts: Doubt[]): unknown {
   if (values === undefined) return '';
   // The chart for Kubernetes repeats a rule with the same value.
-  if (new Set(values).size > 1) doubts.push(`${what} is set more than once: keep one value`);
+  if (new Set(values).size > 1)
+    doubts.push({ text: `${what} is set more than once: keep one value` });
   return values.find((value) => levelOf(value, 'key') === 'deny') ?? values.at(-1);
 }
 
@@ -127,7 +155,7 @@ interface Place {
 function rulesUnder(
   given: readonly unknown[],
   place: Place,
-  doubts: string[],
+  doubts: Doubt[],
 ): readonly NamedRule[] {
   return given.flatMap((blocks) => {
     if (!isObject(blocks)) {
@@ -143,16 +171,16 @@ function ruleOf(
   { key, resource, match }: Place,
   name: string,
   body: unknown,
-  doubts: string[],
+  doubts: Doubt[],
 ): NamedRule {
   const settings = byKey(isObject(body) ? body : {});
   const rule = `${key} ${JSON.stringify(name)}`;
   const known = resource === 'service' ? ['policy', 'intentions'] : ['policy'];
   for (const setting of settings.keys()) {
     if (known.includes(setting)) continue;
-    doubts.push(
-      `unknown key ${JSON.stringify(setting)} in ${rule}: it takes ${known.join(' and ')}`,
-    );
+    doubts.push({
+      text: `unknown key ${JSON.stringify(setting)} in ${rule}: it takes ${known.join(' and ')}`,
+    });
   }
   const policy = oneOf(settings.get('policy'), `policy of ${rule}`, doubts);
   const intentions = oneOf(settings.get('intentions'), `intentions of ${rule}`, doubts);

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../src/acl/authorizer.ts';
-import { checkNewRules, parseRules } from '../../src/acl/parse.ts';
+import { checkNewRules, doubtsAbout, parseRules } from '../../src/acl/parse.ts';
 
 const OPEN = 'key_prefix "" { policy = "write" }\n';
 const rights = (text: string) => new PolicyAuthorizer([parseRules(text)], 'allow');
@@ -25,7 +25,7 @@ it('so do plain rules, intentions, and rules in JSON', () => {
 
 it.each([
   ['keys "x" { policy = "deny" }', 'unknown rule "keys"'],
-  ['namespace "a" { key "x" { policy = "deny" } }', 'unknown rule "namespace"'],
+  ['namespace "a" { key "x" { policy = "deny" } }', 'it has a denial'],
   [
     'service "x" { policy = "write", intention = "deny" }',
     'unknown key "intention" in service "x"',
@@ -45,6 +45,16 @@ it.each([
   expect(() => checkNewRules(text)).toThrow('is set more than once');
   expect(rights(text).allows('key:read', 'x')).toBe(false);
 });
+
+it.each(['partition', 'partition_prefix', 'namespace', 'Namespace_Prefix'])(
+  'a block of Consul Enterprise that only grants is skipped, with a doubt for the log: %s',
+  (block) => {
+    const text = `mesh = "write"\n${block} "" { key "x" { policy = "write" } }`;
+    checkNewRules(text);
+    expect(parseRules(text)).toEqual(parseRules('mesh = "write"'));
+    expect(doubtsAbout(text)).toEqual([expect.stringContaining('Consul Enterprise')]);
+  },
+);
 
 it('a second list of rules adds to the first', () => {
   const text = '{"key": [{"x": {"policy": "deny"}}], "key": [{"y": {"policy": "read"}}]}';
