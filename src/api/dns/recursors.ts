@@ -50,14 +50,23 @@ export class Recursors {
     return null;
   }
 
-  /** CNAME and address records of a name; empty when no recursor has an answer. */
-  async addresses(name: DnsName, policy: Policy): Promise<readonly DnsRecord[]> {
+  /** The CNAME and address records of a name for a question of this type; empty when no recursor has any. */
+  async addresses(name: DnsName, type: number, policy: Policy): Promise<readonly DnsRecord[]> {
     if (policy.recursors.length === 0) return [];
+    if (type === TYPE.A || type === TYPE.AAAA) return this.#records(name, type, policy);
+    // Other questions, such as for SRV, get IPv6 addresses only for a name that has no others.
+    const found = await this.#records(name, TYPE.A, policy);
+    if (found.some((record) => record.type === TYPE.A)) return found;
+    const other = await this.#records(name, TYPE.AAAA, policy);
+    return other.length > 0 ? other : found;
+  }
+
+  async #records(name: DnsName, type: number, policy: Policy): Promise<readonly DnsRecord[]> {
     const question = this.#writer.write(
       {
         id: 0,
         flags: FLAG.recursionDesired,
-        question: { name, type: TYPE.A, class: CLASS_IN },
+        question: { name, type, class: CLASS_IN },
         answers: [],
         authorities: [],
         additionals: [],

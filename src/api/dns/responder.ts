@@ -158,7 +158,7 @@ export class Responder {
     let aliased = false;
     const resolve = (name: string, depth: number): Promise<readonly DnsRecord[]> => {
       aliased = true;
-      return this.#resolve(name, depth);
+      return this.#resolve(name, question.type, depth);
     };
     const local =
       (asked.kind === 'service' || asked.kind === 'node') &&
@@ -182,7 +182,7 @@ export class Responder {
 
   #servers(asked: string): Promise<Prepared> {
     const key = `servers ${this.#zoneOf(asked).settings.domain}`;
-    const resolve = (name: string, depth: number) => this.#resolve(name, depth);
+    const resolve = (name: string, depth: number) => this.#resolve(name, TYPE.ANY, depth);
     const kept = this.#memory.get(key);
     if (kept !== undefined) return Promise.resolve(kept);
     return this.#memory.make(
@@ -226,26 +226,27 @@ export class Responder {
     return this.#write({ ...request, flags }, { ...NO_RECORDS, additionals });
   }
 
-  /** Resolves a name that the catalog has instead of an address. */
-  async #resolve(text: string, depth: number): Promise<readonly DnsRecord[]> {
+  /** Resolves a name that the catalog has instead of an address, for a question of this type. */
+  async #resolve(text: string, type: number, depth: number): Promise<readonly DnsRecord[]> {
     const name = nameOf(text);
     if (name === null) return [];
     const labels = labelsBelow(this.#settings, name.text);
-    if (labels === null) return this.#recursors.addresses(name, this.#settings);
+    if (labels === null) return this.#recursors.addresses(name, type, this.#settings);
     if (depth >= ALIASES_MAX) {
       this.#failed(new Error(`more than ${ALIASES_MAX} aliases lead to ${name.text}`));
       return [];
     }
-    const question = { name, type: TYPE.ANY, class: CLASS_IN };
+    const wanted = type === TYPE.A || type === TYPE.AAAA ? type : TYPE.ANY;
+    const question = { name, type: wanted, class: CLASS_IN };
     const plain: PlainQuestion = {
       name: name.text,
-      type: TYPE.ANY,
+      type: wanted,
       from: '',
       depth: depth + 1,
       behindAliasMax: BEHIND_ALIAS_MAX,
     };
-    const deps = this.#preparing(name.text, (next, so) => this.#resolve(next, so));
-    const asked = parseQuestionName(labels, TYPE.ANY, this.#settings.datacenter);
+    const deps = this.#preparing(name.text, (next, so) => this.#resolve(next, type, so));
+    const asked = parseQuestionName(labels, wanted, this.#settings.datacenter);
     const prepared = await prepare(deps, plain, asked);
     const reception = { question, datagramBytes: UDP_BYTES_DEFAULT };
     const { answers } = compose(this.#composing, prepared, reception);

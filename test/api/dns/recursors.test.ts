@@ -92,6 +92,24 @@ describe('a query for another zone', () => {
   });
 });
 
+describe('a host name in the catalog', () => {
+  it.each([
+    ['db.service.consul', 'A', [1]],
+    ['db.service.consul', 'AAAA', [28]],
+    ['outside.node.consul', 'AAAA', [28]],
+    ['alias.node.consul', 'AAAA', [28]],
+    ['db.service.consul', 'SRV', [1, 28]],
+  ] as const)('is resolved for %s %s with the type of the question', async (name, type, types) => {
+    const fixture = await dnsFixture({ recursors: [UPSTREAM] });
+    fixture.store.node('outside', { Address: OUTSIDE.name });
+    fixture.store.node('alias', { Address: 'outside.node.consul' });
+    fixture.store.service('outside', { Service: 'db' });
+    const { asked } = await upstream(fixture, (question) => [answered(question)]);
+    await fixture.ask({ name, type });
+    expect(asked.map((question) => question.at(-3))).toEqual(types);
+  });
+});
+
 describe('a connection', () => {
   async function connected(fixture: DnsFixture) {
     const { endpoint } = fixture.listener;
