@@ -105,6 +105,7 @@ export const DATACENTER_FLAGS: readonly FlagSpec[] = [
 /** The help of `-datacenter` for the commands that take it, as Consul's do, but ask no other datacenter. */
 const NO_OTHER_DATACENTER = {
   ignored: 'This command asks only the agent, and no other datacenter.',
+  local: 'Only that of the agent, whose node holds the lock.',
   refused: 'Only that of the agent: each datacenter has its own peerings.',
 } as const;
 

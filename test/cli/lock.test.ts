@@ -58,6 +58,11 @@ it.each(['lock-no-args', 'lock-fail'])('%s', async (name) => {
   expect(asRecorded(await run(command))).toEqual({ exit, stdout, stderr: stderr.trimEnd() });
 });
 
+it('explains that it works only in the datacenter of the agent', async () => {
+  const { exit, stderr } = await run('lock -datacenter=west lock/a true');
+  expect([exit, stderr]).toEqual([1, expect.stringContaining('on a host of west')]);
+});
+
 it('runs the program with the lock, and removes the key afterwards', async () => {
   expect(await run(`lock lock/a "echo $CONSUL_LOCK_HELD > ${file('held')}"`)).toMatchObject({
     exit: 0,

@@ -14,6 +14,7 @@ import {
   type AgentApi,
   attempt,
   DATACENTER_FLAGS,
+  otherDatacenters,
   withAgentApi,
 } from '../agent-api.ts';
 import { type ChildProgram, type StartChild, shellArgs } from '../child-program.ts';
@@ -64,7 +65,7 @@ runs the program, and another takes over when it ends. For the prefix
     argumentKind: 'verbatim',
     flags: [
       ...AGENT_FLAGS,
-      ...DATACENTER_FLAGS,
+      ...otherDatacenters('local', DATACENTER_FLAGS),
       { name: 'child-exit-code', kind: 'bool', help: 'Exit with 2 if the program fails.' },
       {
         name: 'n',
@@ -99,7 +100,15 @@ async function runLocked(
     if (flags.bool('verbose')) terminal.out(`${text}\n`);
   };
   const desired = optionsOf(flags);
-  await attempt('Error querying Consul agent', () => api.send('GET /v1/agent/self'));
+  const { Config: own } = await attempt('Error querying Consul agent', () =>
+    api.read('GET /v1/agent/self'),
+  );
+  const wanted = api.datacenter?.toLowerCase() || own.Datacenter;
+  if (wanted !== own.Datacenter) {
+    throw new CommandError(
+      `A lock ends with the health of its holder's node, so it works only in the agent's datacenter, ${own.Datacenter}. Run the command on a host of ${wanted}.`,
+    );
+  }
   const interrupted = new AbortController();
   onInterrupt(() => interrupted.abort());
   if (flags.bool('stale'))
