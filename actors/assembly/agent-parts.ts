@@ -25,6 +25,7 @@ import { leavePools } from '../agent/leave.ts';
 import { type ReloadDeps, reloadSpec } from '../agent/reload.ts';
 import { isRestartOrdered, type NextStart } from '../agent/restart-order.ts';
 import { agentAcls } from '../agent/route-acls.ts';
+import { proxyLoginSpecs } from '../gateway/proxy-login.ts';
 import { child } from './child.ts';
 import { agentListeners } from './client-listeners.ts';
 import { clientParts } from './client-parts.ts';
@@ -122,6 +123,7 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       ...ownerParts(base),
       local.writer,
       ...recordWriterSpecs(base),
+      ...proxyLoginSpecs(base.world.proxies),
       ...(server === undefined ? children : []),
     ],
     state: server?.state ?? [],

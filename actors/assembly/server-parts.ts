@@ -42,7 +42,6 @@ import { restoredGuard, serverAcls, storedAcls, tokenDuties } from '../agent/acl
 import { addRaftMetrics } from '../agent/agent-metrics.ts';
 import { createLinkCounts } from '../federation/packet-links.ts';
 import { createWanfedTransportActor } from '../federation/wanfed-transport.ts';
-import { proxyLoginSpecs } from '../gateway/proxy-login.ts';
 import type { LanListener } from '../gossip/lan.ts';
 import { federationChecksDuty } from '../leader/federation-checks.ts';
 import { createFederationPusherActor } from '../leader/federation-pusher.ts';
@@ -202,7 +201,6 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     lanListeners: LAN_LISTENERS,
     state: raft.children,
     children: [
-      ...proxyLoginSpecs(base.world.proxies),
       ...(federated ? [locatorSpec(base, raft.store, picker)] : []),
       raft.quota.spec,
       routerSpec(base, rpc),

@@ -41,6 +41,7 @@ import { shortageReport } from '../agent/descriptor-shortage.ts';
 import { ownTokens } from '../agent/own-tokens.ts';
 import { type Bus, createBus } from '../bus.ts';
 import type { OwnGatewayDeps } from '../gateway/own-gateway.ts';
+import { proxyLoginBy } from '../gateway/proxy-login.ts';
 import type { Inspector } from '../inspector.ts';
 import { childProcessSpec } from '../processes/child-process.ts';
 import { programsInChild } from '../processes/programs.ts';
@@ -126,7 +127,9 @@ export async function startAgent(given: StartRequest): Promise<RunningAgent> {
   const { plan, world } = request;
   let inspector = early;
   const programs = programsInChild(bus.postFor('programs'));
-  const foundation = await layFoundation({ ...request, world: { ...world, programs } });
+  const login = proxyLoginBy(bus.postFor('proxy-dial'));
+  const proxies = world.proxies && { proxies: { ...world.proxies, login } };
+  const foundation = await layFoundation({ ...request, world: { ...world, programs, ...proxies } });
   const { capture, recordings } = given;
   // The web page needs no token, so it must not learn the secret.
   const inspectorUrl = () => (inspector === undefined ? '' : new URL(inspector.url).origin);

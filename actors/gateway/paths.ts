@@ -35,11 +35,7 @@ import {
   originOf,
 } from '../../src/federation/paths/choice.ts';
 import { Destinations } from '../../src/federation/paths/destinations.ts';
-import {
-  type ProxyLogin,
-  withCheckedNames,
-  withProxy,
-} from '../../src/federation/paths/far-dial.ts';
+import { withCheckedNames, withProxy } from '../../src/federation/paths/far-dial.ts';
 import { RelayLimits, type RelaySlot } from '../../src/federation/paths/relay-limits.ts';
 import {
   RestingTunnels,
@@ -70,7 +66,7 @@ import type { JoinCores } from '../../src/world/join-types.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
 import { soon } from '../../src/world/microtask.ts';
-import type { ByteStream, Network, World } from '../../src/world/world.ts';
+import type { ByteStream, Network, ProxyLogin, World } from '../../src/world/world.ts';
 import { mayOutliveParent } from '../ended-parent.ts';
 import {
   type AdmissionDeps,

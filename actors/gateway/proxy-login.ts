@@ -4,16 +4,15 @@ import { proxyLoginMachine } from '../../machines/gateway/proxy-login.ts';
 import type { Post } from '../../machines/routes.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
-import type { ProxyLogin } from '../../src/federation/paths/far-dial.ts';
-import type { World } from '../../src/world/world.ts';
+import type { ProxyLogin, World } from '../../src/world/world.ts';
 import { child } from '../assembly/child.ts';
 import { answer } from '../replies.ts';
 
 const ANSWER_LIMIT = { timeoutMs: 5 * SECOND_MS };
 
-/** The actor, or none: without `HTTPS_PROXY` no dial asks it. */
+/** The actor, or none: without a proxy no request asks it. */
 export function proxyLoginSpecs(proxies: World['proxies']): readonly ChildSpec[] {
-  if (!proxies?.https) return [];
+  if (!proxies?.https && !proxies?.http) return [];
   const logic = proxyLoginMachine.provide({
     actions: { answer: (_, { reply, refusal }) => answer(reply, refusal) },
   });

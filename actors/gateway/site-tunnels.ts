@@ -23,7 +23,7 @@ import type { Route } from '../../src/federation/gateway/routes.ts';
 import type { SiteHop, SitePaths } from '../../src/federation/gateway/site-calls.ts';
 import type { GatewaySnapshot } from '../../src/federation/gateway/snapshot.ts';
 import type { LineCounts } from '../../src/federation/lines/counts.ts';
-import { type ProxyLogin, withProxy } from '../../src/federation/paths/far-dial.ts';
+import { withProxy } from '../../src/federation/paths/far-dial.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 import {
   acceptTunnel,
@@ -57,7 +57,7 @@ import type { WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
 import { soon } from '../../src/world/microtask.ts';
-import type { ByteStream, Network } from '../../src/world/world.ts';
+import type { ByteStream, Network, ProxyLogin } from '../../src/world/world.ts';
 import { mayOutliveParent } from '../ended-parent.ts';
 import type { TunnelSettings } from './paths.ts';
 import { TunnelTable } from './tunnel.ts';
@@ -82,7 +82,7 @@ export interface SiteTunnelsDeps extends SiteSettings, Pick<TunnelSettings, 'wor
   readonly proxyLogin: ProxyLogin;
   readonly windows: WindowBudget;
   readonly lines: Pick<LineCounts, 'countSession'>;
-  proxy(): Pick<GatewayProxy, 'accept' | 'dropSiteCalls'>;
+  proxy(): Pick<GatewayProxy, 'accept' | 'dropSiteCalls' | 'countLimit'>;
 }
 
 export class SiteTunnels implements SitePaths {
@@ -116,7 +116,9 @@ export class SiteTunnels implements SitePaths {
     this.#datacenter = datacenter;
     this.#domain = domain;
     this.#boundary = new SiteBoundary(NO_SITE_RULES, snapshot);
-    this.#open = new OpenSiteTunnels(world, datacenter, windows);
+    this.#open = new OpenSiteTunnels(world, datacenter, windows, (limit) =>
+      deps.proxy().countLimit(limit),
+    );
     this.#passed = new PassedTunnels(world.network);
     this.#warn = limitedWarnings(log, world.clock);
     this.failing = new FailingHops<SiteHop>(world.clock, ({ gateway }) => gateway);

@@ -61,6 +61,8 @@ export class TunnelTable {
     return tunnelMachine.provide({
       actions: {
         dial: ({ self }, { endpoint }) => void this.#dial(self, endpoint),
+        limitRest: (_, { tunnel, restMs }) =>
+          this.get(tunnel)?.session.limitRest(restMs ?? Infinity),
         close: (_, { tunnel, reason }) => this.get(tunnel)?.retire(reason),
       },
     });
@@ -96,8 +98,11 @@ export class TunnelTable {
     if (error !== undefined) this.remove(number);
     const failure = { error: error?.message ?? 'no answer', isSilent: session.isSilent };
     const type = changeOf(tunnel);
+    const idleMs = session.idleAtEndMs;
     const event: TunnelEvent =
-      type === 'tunnel.heard' ? { type, tunnel: number } : { type, tunnel: number, failure };
+      type === 'tunnel.heard'
+        ? { type, tunnel: number }
+        : { type, tunnel: number, failure, ...(idleMs !== undefined && { idleMs }) };
     this.post(this.#dialers.get(tunnel), event);
   }
 

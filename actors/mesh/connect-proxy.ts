@@ -38,6 +38,8 @@ export interface ConnectProxyDeps {
   readonly registersAs?: string | undefined;
   /** Set for a sidecar that the agent runs: its name in messages to the agent. */
   readonly key?: string;
+  /** As in `DialerOptions`. */
+  readonly isEarly?: boolean;
 }
 
 export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectProxyMachine {
@@ -60,6 +62,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
   const proxy = new ConnectProxy({
     ...{ world, log, agent, cores, needsEnvoy, missedService },
     windows: deps.windows,
+    isEarly: deps.isEarly === true,
     id: typeof source === 'string' ? source : deps.registersAs,
     startLife: createLifeStarter(() => actor, log),
     startPauses: createPausesStarter(() => actor),

@@ -39,12 +39,16 @@ import { refuse } from '../replies.ts';
 const RENEWAL_PAUSE_MS = 2_000;
 /** A port that has not listened for so long is reported. A restart of its process takes less. */
 const OPENING_MS = 15_000;
+/** Stored ports are known at once after the start, and those of the configuration within a minute. */
+const START_MS = { stored: 1_000, declared: 60_000 } as const;
 const REGISTER_TIMEOUT_MS = 30_000;
 /** Nobody on the internet can have a name below these, so browsers may call a port by such a name. */
 const PRIVATE_DOMAINS = ['*.consul', '*.internal', '*.home.arpa'];
 
 interface Running {
   readonly sidecar: RegisteredSidecar;
+  /** Whether it belongs to the start of the node. */
+  readonly isEarly: boolean;
   state: SidecarState;
   token: string;
   formerTokens: readonly string[];
@@ -89,6 +93,7 @@ class SidecarPool {
   #hasClosedPorts = false;
   /** The keys that the runner was last told, as JSON. An agent without sidecars tells it nothing. */
   #told = '[]';
+  #startedAtMs: number | undefined;
   /** The registrations of which the backups know. Each comparison with the catalog repeats them. */
   #registered: readonly RegisteredSidecar[] = [];
 
@@ -102,6 +107,8 @@ class SidecarPool {
 
   reconcile(view: LocalView): void {
     const nowMs = this.#base.world.clock.monotonic();
+    this.#startedAtMs ??= nowMs;
+    const upMs = nowMs - this.#startedAtMs;
     const registered = registeredSidecars(view);
     const wanted = new Map(registered.map((one) => [keyOf(one), one]));
     for (const key of this.#running.keys()) if (!wanted.has(key)) this.#running.delete(key);
@@ -109,7 +116,8 @@ class SidecarPool {
     for (const [key, sidecar] of wanted) {
       const { token } = sidecar;
       const known = this.#running.get(key);
-      if (known === undefined) this.#running.set(key, begin(sidecar, nowMs));
+      const isEarly = upMs < START_MS[sidecar.Origin ? 'declared' : 'stored'];
+      if (known === undefined) this.#running.set(key, { isEarly, ...begin(sidecar, nowMs) });
       else if (known.token !== token) renewed.push(replaceToken(known, token));
     }
     this.#handOver(renewed);
@@ -213,13 +221,15 @@ class SidecarPool {
   #tellRunner(): void {
     const { bus, world, plan } = this.#base;
     this.#told = this.#keys();
+    const isStarting = world.clock.monotonic() - (this.#startedAtMs ?? 0) < START_MS.declared;
     const pagesOf = ({ Service }: RegisteredSidecar) => ({
       hosts: plan.http.allowedHosts,
       ownHosts: [plan.node.name, Service, ...PRIVATE_DOMAINS],
       origins: plan.http.reachOrigins,
     });
-    const sidecars = Array.from(this.#running, ([key, { sidecar }]) => ({
+    const sidecars = Array.from(this.#running, ([key, { sidecar, isEarly }]) => ({
       key,
+      isEarly: isEarly && isStarting,
       id: sidecar.ID,
       source: sidecar.Kind === 'expose' ? sidecar.ID : reachSettings(sidecar, pagesOf(sidecar)),
     }));
@@ -292,7 +302,7 @@ class SidecarPool {
   }
 }
 
-function begin(sidecar: RegisteredSidecar, openAtMs: number): Running {
+function begin(sidecar: RegisteredSidecar, openAtMs: number): Omit<Running, 'isEarly'> {
   const [{ token }, tokenEnd] = [sidecar, new WaitController()];
   return { sidecar, state: 'no certificate', token, formerTokens: [], tokenEnd, openAtMs };
 }

@@ -88,7 +88,7 @@ class SidecarRunner {
     }
   }
 
-  #start({ key, id, source }: WantedSidecar, network: Network): void {
+  #start({ key, id, source, isEarly }: WantedSidecar, network: Network): void {
     const { world, bus } = this.#deps;
     const log = this.#deps.log.child('sidecar').child(id);
     const client = { expectOk: (request: HttpRequest) => this.#ask(key, request) };
@@ -100,6 +100,7 @@ class SidecarRunner {
       post: bus.postFor('connect-proxy'),
       cores: this.#cores,
       windows: this.#windows,
+      isEarly,
       key,
     });
     const actor = createActor(logic, { id: `connect-proxy ${id}`, parent: this.#parent });

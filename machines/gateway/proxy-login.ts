@@ -1,6 +1,6 @@
 /**
- * Decides whether a dial may send the login of `HTTPS_PROXY` to the proxy. Directories lock an account
- * after a few wrong logins, and many shops may share one. So after a refusal, all dials of the process
+ * Decides whether a request may send the login of `HTTPS_PROXY` to the proxy. Directories lock an account
+ * after a few wrong logins, and many shops may share one. So after a refusal, all requests of the process
  * fail with that refusal for a while, and each further refusal doubles the pause.
  */
 

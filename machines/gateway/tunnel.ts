@@ -4,11 +4,14 @@
  *
  * If the tunnel falls silent, a new one is dialed at once, since a NAT may only have changed its
  * address. The old tunnel stays open until the new one works, since the network may only be slow.
+ *
+ * A load balancer closes connections that are idle for too long. So if a resting tunnel is closed and the
+ * next dial succeeds, the new tunnel pings sooner than that.
  */
 
 import { setup } from 'xstate';
 import { sameValue } from '../../src/base/same-value.ts';
-import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import { doubledPauseMs, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { EndpointStatus } from '../../src/federation/paths/next-hops.ts';
 import type { GatewayEndpoint } from '../../src/federation/paths/topology.ts';
 
@@ -18,6 +21,11 @@ const RETRY_MAX_MS = 4 * SECOND_MS;
 const METERED_FAILURES_MAX = 20;
 /** A tunnel that closes within this time counts as a failed dial, and lengthens the next pause. */
 const SETTLED_MS = 10 * SECOND_MS;
+
+/** No balancer closes sooner, and the new rest is this share of its limit. */
+const IDLE_CUT = { minMs: 8 * SECOND_MS, share: 0.85 } as const;
+/** A restart of the balancer looks the same, so the usual rest is tried again after this time. */
+const SHORT_RESTS_MS = 6 * HOUR_MS;
 
 /** Why a dial or a tunnel has failed, and whether it has failed by not answering. */
 export type Failure = Pick<EndpointStatus, 'error' | 'isSilent' | 'refusedAs'>;
@@ -33,6 +41,8 @@ export type TunnelEvent =
       readonly type: 'tunnel.silent' | 'tunnel.closed';
       readonly tunnel: number;
       readonly failure: Failure;
+      /** For how long the tunnel had been idle, if it was closed from outside during a rest. */
+      readonly idleMs?: number;
     }
   /** Another connection shows that the line works again, so the next dial should not wait. */
   | { readonly type: 'line.returned' }
@@ -57,6 +67,8 @@ interface TunnelContext extends TunnelInput {
   readonly failures: number;
   /** The number of the open tunnel, which may be silent. */
   readonly tunnel: number | undefined;
+  /** The longest rest of a tunnel, if the usual one is too long. */
+  readonly restMs: number | undefined;
   /** What the parent was last told. */
   readonly status: EndpointStatus;
 }
@@ -71,6 +83,7 @@ const s = setup({
   actions: {
     /** Answered by `dial.succeeded` or `dial.failed`. */
     dial: (_, _params: { readonly endpoint: GatewayEndpoint }) => {},
+    limitRest: (_, _params: { readonly tunnel: number; readonly restMs: number | undefined }) => {},
     close: (_, _params: { readonly tunnel: number; readonly reason: string }) => {},
   },
   guards: {
@@ -84,6 +97,7 @@ const s = setup({
         ? MINUTE_MS
         : doubledPauseMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS) * (1 - spread / 2),
     settled: SETTLED_MS,
+    shortRests: SHORT_RESTS_MS,
   },
 });
 
@@ -95,6 +109,16 @@ const dial = {
 const countFailure = s.assign(({ context }) => ({ failures: context.failures + 1 }));
 const forgetFailures = s.assign({ failures: 0 });
 const forgetTunnel = s.assign({ tunnel: undefined });
+
+const noteIdleCut = s.assign(({ context, event }) => {
+  const idleMs = ('idleMs' in event && event.idleMs) || 0;
+  return { restMs: idleMs < IDLE_CUT.minMs ? context.restMs : Math.floor(IDLE_CUT.share * idleMs) };
+});
+/** After a failed dial, it was the other gateway that had gone. */
+const forgetRest = s.assign({ restMs: undefined });
+const limitRest = s.enqueueActions(({ context: { tunnel, restMs }, enqueue }) => {
+  if (tunnel !== undefined) enqueue({ type: 'limitRest', params: { tunnel, restMs } });
+});
 
 function statusAfter({ endpoint, tunnel }: TunnelContext, event: TunnelEvent): EndpointStatus {
   if (!('failure' in event)) return { ...untried(endpoint), isUp: true };
@@ -132,6 +156,7 @@ export const tunnelMachine = s.createMachine({
     ...input,
     failures: 0,
     tunnel: undefined,
+    restMs: undefined,
     status: untried(input.endpoint),
   }),
   initial: 'down',
@@ -141,7 +166,7 @@ export const tunnelMachine = s.createMachine({
       description: 'The other gateway does not answer at this address, or has not been dialed yet.',
       tags: 'trouble',
       on: {
-        'dial.succeeded': { target: 'up', actions: [replaceTunnel, report] },
+        'dial.succeeded': { target: 'up', actions: [replaceTunnel, limitRest, report] },
         'tunnel.heard': { guard: 'isCurrentTunnel', target: 'up', actions: report },
         'tunnel.closed': { guard: 'isCurrentTunnel', actions: [forgetTunnel, report] },
       },
@@ -152,7 +177,7 @@ export const tunnelMachine = s.createMachine({
             'Connects to the address, and waits until both ends have admitted the tunnel.',
           entry: dial,
           on: {
-            'dial.failed': { target: 'pausing', actions: report },
+            'dial.failed': { target: 'pausing', actions: [forgetRest, report] },
             'line.returned': { actions: forgetFailures },
           },
         },
@@ -172,7 +197,7 @@ export const tunnelMachine = s.createMachine({
         'tunnel.closed': {
           guard: 'isCurrentTunnel',
           target: 'down.pausing',
-          actions: [forgetTunnel, report],
+          actions: [noteIdleCut, forgetTunnel, report],
         },
         'connection.failed': { guard: 'takesNoTunnels', target: 'down.pausing', actions: report },
       },
@@ -188,7 +213,10 @@ export const tunnelMachine = s.createMachine({
             ],
           },
         },
-        settled: { description: 'The tunnel has lasted, and its pings show that it still works.' },
+        settled: {
+          description: 'The tunnel has lasted, and its pings show that it still works.',
+          after: { shortRests: { actions: [forgetRest, limitRest] } },
+        },
         checking: {
           description:
             'The other gateway takes no tunnels, so a dial tests whether it still answers.',

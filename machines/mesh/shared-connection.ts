@@ -3,7 +3,8 @@
  * connection takes calls, and what becomes of the calls that a silent or lost connection has not answered.
  *
  * Such a call may have reached its service, so it is never simply sent again. The caller asks the same
- * sidecar on another connection, and resets the call if no answer comes in time.
+ * sidecar on another connection, and resets the call if no answer comes in time. A full line gets more
+ * time, and a call that has no other way gets all of its time.
  */
 
 import { setup } from 'xstate';
@@ -25,6 +26,8 @@ interface SharedConnectionContext extends LifeInput {
   /** The calls up to the last review. */
   readonly calls: number;
   readonly idleReviews: number;
+  /** That of the latest silence. */
+  readonly slackMs: number;
   /** Why it takes no more calls. */
   readonly reason: string;
 }
@@ -55,10 +58,15 @@ const s = setup({
       context.idleReviews + 1 >= IDLE_REVIEWS,
     muchUsed: ({ event }) => event.type === 'use.counted' && event.calls >= AGED_CALLS,
     empty: ({ event }) => event.type === 'use.counted' && event.open === 0,
-    unreachable: ({ event }) => event.type === 'recall.ended' && event.isUnreachable,
+    betterElsewhere: ({ event }) =>
+      event.type === 'recall.ended' && event.isUnreachable && event.hasOtherWay,
     callsInDoubt: ({ event }) => event.type === 'connection.closed' && event.unanswered > 0,
   },
-  delays: { proof: PROOF_MS, review: REVIEW_MS, patience: ({ context }) => context.patienceMs },
+  delays: {
+    proof: PROOF_MS,
+    review: REVIEW_MS,
+    patience: ({ context }) => context.patienceMs + context.slackMs,
+  },
 });
 
 const keepCount = s.assign(({ context, event }) =>
@@ -69,6 +77,7 @@ const keepCount = s.assign(({ context, event }) =>
 const keepReason = s.assign(({ context, event }) => ({
   reason: 'reason' in event ? event.reason : context.reason,
 }));
+const keepSlack = s.assign(({ event }) => ({ slackMs: 'slackMs' in event ? event.slackMs : 0 }));
 const retireAsSilent = s.raise({ type: 'retire', reason: 'it is silent' });
 const retireAsUnused = s.raise({ type: 'retire', reason: 'it is not used' });
 
@@ -76,7 +85,13 @@ export const sharedConnectionMachine = s.createMachine({
   id: 'shared-connection',
   description: 'Holds one connection between two sidecars, which carries many calls.',
   options: { maxIterations: 1000 },
-  context: ({ input }) => ({ ...input, calls: 0, idleReviews: 0, reason: 'it was closed' }),
+  context: ({ input }) => ({
+    ...input,
+    calls: 0,
+    idleReviews: 0,
+    slackMs: 0,
+    reason: 'it was closed',
+  }),
   initial: 'connected',
   on: { close: { target: '.ended', actions: keepReason } },
   states: {
@@ -148,7 +163,7 @@ export const sharedConnectionMachine = s.createMachine({
           states: {
             answering: {
               description: 'No answer is overdue.',
-              on: { 'connection.silent': 'silent' },
+              on: { 'connection.silent': { target: 'silent', actions: keepSlack } },
             },
             silent: {
               description:
@@ -157,8 +172,8 @@ export const sharedConnectionMachine = s.createMachine({
               entry: 'recall',
               after: { patience: { actions: ['abandon', retireAsSilent] } },
               on: {
-                'connection.heard': 'answering',
-                'recall.ended': { guard: 'unreachable', actions: 'abandon' },
+                'connection.heard': { target: 'answering', actions: keepSlack },
+                'recall.ended': { guard: 'betterElsewhere', actions: 'abandon' },
               },
             },
           },

@@ -18,6 +18,8 @@ export interface WantedSidecar {
   readonly id: string;
   /** The ID of its registration, which then has its settings; or the settings themselves. */
   readonly source: string | ProxySettings;
+  /** Its port opens while the node starts, so its first calls wait for a way to their service. */
+  readonly isEarly: boolean;
 }
 
 export interface SidecarMessages {

@@ -31,6 +31,8 @@ export const REVIEW_MS = 30 * SECOND_MS;
 const REST_MS = 200;
 /** A site dials again after this much silence. Its connections last if the old link returns first. */
 const REDIAL_MS = 2 * SECOND_MS;
+/** A silent link still counts as online for this long, since a line that has suddenly filled looks the same. */
+const LATE_MS = 5 * SECOND_MS;
 /** A site that has just restarted is refused a few times too, until its old link has fallen silent. */
 const RIVALS_MIN = 7;
 /** The first dials after an election or a restart of the hub are expected to fail. */
@@ -114,6 +116,7 @@ const s = setup({
     review: REVIEW_MS,
     rest: REST_MS,
     redial: REDIAL_MS,
+    late: LATE_MS,
     rivalGone: 2 * REFUSED_MS,
   },
 });
@@ -263,7 +266,7 @@ export const siteLinkMachine = s.createMachine({
         silent: {
           description: 'Nothing has arrived for some seconds, so a new link may replace this one.',
           tags: 'trouble',
-          entry: publish('offline'),
+          after: { late: { actions: publish('offline') } },
           on: {
             // The timer that forgets the rivals has ended with `contested`.
             'link.heard': {

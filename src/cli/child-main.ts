@@ -2,6 +2,7 @@
 
 import { startChildTree } from '../../actors/processes/child-tree.ts';
 import type { ChildSpecs, KindName } from '../../actors/processes/kinds.ts';
+import { returnBurstGarbage } from '../world/node/burst-garbage.ts';
 import { childProgram } from '../world/node/child-program.ts';
 import { createNodeWorld } from '../world/node/node-world.ts';
 import { isSingleExecutable } from '../world/node/own-program.ts';
@@ -41,7 +42,7 @@ async function serve(kind: string): Promise<void> {
     memoryBytes: residentBytes,
     failed: fail,
   });
-  await returnStartGarbage();
+  await Promise.all([returnStartGarbage(), kind === 'programs' || returnBurstGarbage()]);
 }
 
 process.on('uncaughtException', fail);

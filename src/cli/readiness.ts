@@ -1,4 +1,4 @@
-/** Reports to systemd that the agent has started, for units of `Type=notify`. */
+/** Waits for the ports of a starting agent, and reports its start to systemd, for units of `Type=notify`. */
 
 import { waitFor } from 'xstate';
 import type { RunningAgent } from '../../actors/assembly/start.ts';
@@ -12,6 +12,8 @@ import { READY_STATUS } from './service/unit.ts';
 
 /** By default systemd ends a unit that is not ready after 90 s, although its servers may be down. */
 const JOIN_MS_MAX = 60_000;
+/** Counted from the moment when the node has a leader, which is all that its ports need. */
+const READY_PORTS_MS_MAX = 20_000;
 const PORTS_LOOK_MS = 20;
 const NOTIFY_MS_MAX = 10_000;
 const NEEDS = 'the unit needs NotifyAccess=all';
@@ -22,18 +24,21 @@ const NEEDS = 'the unit needs NotifyAccess=all';
  * rejects; does nothing more once `signal` is aborted.
  */
 export async function reportReadiness(
-  { root, context }: Pick<RunningAgent, 'root' | 'context'>,
+  agent: Pick<RunningAgent, 'root' | 'plan' | 'context'>,
   { clock, programs }: Pick<World, 'clock' | 'programs'>,
   log: Log,
   signal: AbortSignal,
 ): Promise<void> {
-  const joiner = root.actor.system.get('retry-join.lan');
+  const joiner = agent.root.actor.system.get('retry-join.lan');
   const late = pauseUnless(signal, clock, JOIN_MS_MAX);
   const joined = joiner && waitFor(joiner, (state) => state.matches('over'), { signal });
   // A joiner that is restarted or gives up rejects.
   const [, closed] = await Promise.all([
     Promise.race([joined?.catch(() => late), late]),
-    awaitPorts(context, clock, signal),
+    // The first pause lets the agent publish its stored registrations.
+    pauseUnless(signal, clock, PORTS_LOOK_MS).then(() =>
+      awaitPorts(agent, clock, signal, JOIN_MS_MAX),
+    ),
   ]);
   if (signal.aborted) return;
   if (closed.length > 0)
@@ -53,40 +58,52 @@ export async function reportReadiness(
  * Tells systemd that a node of `start` is of use, which may be long after its start was reported.
  * `service install` waits for this status. Never rejects.
  */
-export async function reportReadyStatus(
-  { context, ended }: Pick<RunningAgent, 'context' | 'ended'>,
-  { clock, programs }: Pick<World, 'clock' | 'programs'>,
-  log: Log,
-) {
-  const over = new AbortController();
-  const stop = (): void => over.abort();
-  void ended.then(stop, stop);
-  await awaitPorts(context, clock, over.signal);
-  if (over.signal.aborted) return;
+export async function reportReadyStatus({ programs }: Pick<World, 'programs'>, log: Log) {
   await notify(programs, `--status=${READY_STATUS}`).catch((error: unknown) =>
     log.warn('cannot report the status to systemd', { error: textOf(error) }),
   );
 }
 
+/** Lets a node of `start` say that it is ready only when its ports are open. Resolves with false if it has ended. */
+export async function untilPortsOpen(
+  agent: RunningAgent,
+  clock: World['clock'],
+  log: Log,
+): Promise<boolean> {
+  const over = new AbortController();
+  const stop = (): void => over.abort();
+  void agent.ended.then(stop, stop);
+  const closed = await awaitPorts(agent, clock, over.signal, READY_PORTS_MS_MAX);
+  if (over.signal.aborted) return false;
+  if (closed.length > 0) log.warn('ready, although ports of reach are closed', { closed });
+  return true;
+}
+
 /**
- * Waits until each port of `reach` listens, so that a unit with `After=mobius.service` can connect.
- * A port that another program has is not waited for. Resolves with the ports that are still closed.
+ * Waits until each stored or configured port listens, so that a unit with `After=mobius.service` can connect.
+ * Its call then waits for the first tunnel. A port that another program has is not waited for. Resolves with
+ * the ports of `reach` that are still closed.
  */
 async function awaitPorts(
-  { local, sidecars }: RunningAgent['context'],
+  { root, plan, context: { local, sidecars } }: Pick<RunningAgent, 'root' | 'plan' | 'context'>,
   clock: World['clock'],
   signal: AbortSignal,
+  limitMs: number,
 ): Promise<readonly string[]> {
-  const endMs = clock.monotonic() + JOIN_MS_MAX;
+  const endMs = clock.monotonic() + limitMs;
+  const declared = plan.definitions.ports;
+  const stateOf = (id: string) => sidecars?.states().get(id) ?? 'no certificate';
   for (;;) {
-    // The first pause lets the agent publish its stored registrations.
+    const keeper = root.actor.system.get('declared-ports')?.getSnapshot();
+    const isDeclaring =
+      declared.sidecars.length + declared.follows.length > 0 &&
+      !['current', 'failing', 'unused'].some((waiting) => keeper?.matches({ waiting }));
+    const closed = registeredSidecars(local.view()).filter(({ ID }) => stateOf(ID) !== 'listening');
+    const isOpening = isDeclaring || closed.some(({ ID }) => stateOf(ID) === 'no certificate');
+    if (!isOpening || signal.aborted || clock.monotonic() >= endMs) {
+      return closed.filter(({ Kind }) => Kind === 'reach').map(placeOf);
+    }
     await pauseUnless(signal, clock, PORTS_LOOK_MS);
-    const stateOf = (id: string) => sidecars?.states().get(id) ?? 'no certificate';
-    const closed = registeredSidecars(local.view()).filter(
-      ({ Kind, ID }) => Kind === 'reach' && stateOf(ID) !== 'listening',
-    );
-    const isOpening = closed.some(({ ID }) => stateOf(ID) === 'no certificate');
-    if (!isOpening || signal.aborted || clock.monotonic() >= endMs) return closed.map(placeOf);
   }
 }
 

@@ -170,6 +170,7 @@ function joinStreams(clock: Clock, near: StandardStream, opened: Opened): Promis
   const ended = new Promise<Ending>((resolve) => {
     let hasAnswered = false;
     let isHungUp = false;
+    let isBroken = false;
     let flushed: Promise<void> | undefined;
     const abort = (ending: Ending): void => {
       resolve(isHungUp ? { kind: 'hung up' } : ending);
@@ -186,6 +187,11 @@ function joinStreams(clock: Clock, near: StandardStream, opened: Opened): Promis
         if (near.isTerminal) far.end();
       },
       drain: () => near.resume(),
+      // The program may not read the last answer before it has written all.
+      broken: () => {
+        isBroken = true;
+        near.resume();
+      },
       closed: (error) => {
         if (error === undefined)
           void (flushed ?? near.end()).then(() => resolve({ kind: 'complete' }));
@@ -195,7 +201,7 @@ function joinStreams(clock: Clock, near: StandardStream, opened: Opened): Promis
     near.listen(
       {
         data: (chunk) => {
-          if (!far.write(chunk)) near.pause();
+          if (!far.write(chunk) && !isBroken) near.pause();
         },
         end: () => far.end(),
         drain: () => far.resume(),

@@ -59,6 +59,8 @@ export class JoinedStreams implements Joined {
     this.#listener = listener;
     this.#forward = new Direction(this, near, far);
     this.#backward = new Direction(this, far, near);
+    near.readFor?.(far);
+    far.readFor?.(near);
     near.listen(this.#forward);
     far.listen(this.#backward);
   }

@@ -56,6 +56,12 @@ export interface ByteStream {
   readonly bufferedBytes: number;
   /** From now on, a chunk is valid only during the call of `data`. Only for `Network.join`. */
   lendChunks?(): void;
+  /** How many bytes a write should have at most, so that the stream need not hold them. */
+  readonly room?: number | undefined;
+  /** From now on, reads are no larger than the room of the stream that gets their bytes. */
+  readFor?(target: Pick<ByteStream, 'room'>): void;
+  /** Makes an accepted connection find a dead peer as soon as a dialed one does. */
+  probeSooner?(): void;
   /** After the peer's end: whether it is known to have closed for good, and not only its half. */
   isPeerGone?(): boolean;
   /** From now on, `write` keeps no reference to its chunk. */

@@ -348,6 +348,19 @@ export interface ProxyVariables {
   readonly http: string;
   readonly https: string;
   readonly except: string;
+  /** Absent: each request sends the proxy's login, whatever it has answered before. */
+  readonly login?: ProxyLogin;
+}
+
+/**
+ * Knows whether the proxy has lately refused the login, which all requests of a process share. In a node
+ * or a gateway, the actor `proxy-login` answers.
+ */
+export interface ProxyLogin {
+  /** The refusal with which a request must fail now; `null` if it may ask the proxy. */
+  findRefusal(): Promise<string | null>;
+  reportAccepted(): void;
+  reportRefused(refusal: string): void;
 }
 
 export interface World {

@@ -1,9 +1,10 @@
 /** Goal: systemd is told of a start only when the ports of `reach` listen, or cannot. */
 
 import { expect, test } from 'vitest';
-import { reportReadiness, reportReadyStatus } from '../../src/cli/readiness.ts';
+import { reportReadiness, reportReadyStatus, untilPortsOpen } from '../../src/cli/readiness.ts';
 import { reachRegistration } from '../../src/mesh/own/registrations.ts';
 import { createMemoryLog } from '../../src/world/log/log.ts';
+import { pause } from '../../src/world/pause.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import type { Programs } from '../../src/world/world.ts';
 import { startSimulatedAgent } from '../support/agents/simulated-agent.ts';
@@ -35,7 +36,10 @@ test.each([
   const world = { clock: host.world.clock, programs: { run } };
   const reports = [
     reportReadiness(agent, world, log, new AbortController().signal),
-    reportReadyStatus(agent, world, log),
+    // A node of `start` first waits for its leader, and then 20 s at most.
+    pause(world.clock, Math.max(20, earliestMs - 20_000)).then(async () => {
+      if (await untilPortsOpen(agent, world.clock, log)) await reportReadyStatus(world, log);
+    }),
   ];
   await simulation.settle(Promise.all(reports), 70_000);
   expect(told).toEqual([state, state]);

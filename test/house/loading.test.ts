@@ -19,6 +19,8 @@ const OF_SERVERS =
 const ALSO_OF_CLIENTS: Readonly<Record<string, string>> = {
   'actors/leader/periodic-duty.ts': 'it renews the token for DNS',
   'machines/leader/periodic-duty.ts': 'it renews the token for DNS',
+  'actors/gateway/proxy-login.ts': 'its checks and watches use the HTTP proxy too',
+  'machines/gateway/proxy-login.ts': 'its checks and watches use the HTTP proxy too',
   'actors/raft/damage.ts': '`start` recognizes this error',
   'src/server/restoring/marks.ts': '`start` refuses a directory whose restore was interrupted',
   'src/server/restoring/refusal.ts': '`start` refuses a directory whose restore was interrupted',

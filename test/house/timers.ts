@@ -8,12 +8,12 @@ export const TIMERS: Readonly<Record<string, string>> = {
     src/federation/joining/redeem:1 src/federation/paths/far-dial:2 src/federation/paths/followed-trust:1
     src/federation/paths/relay-limits:1 src/federation/paths/tunnel:3 src/federation/sites/handshake:1
     src/federation/sites/link:1 src/mesh/proxy/dial-queue:1 src/mesh/proxy/listeners:1 src/mesh/proxy/page-guard:1
-    src/mesh/proxy/peek-hello:1 src/mesh/proxy/shared/accepted:1 src/mesh/proxy/shared/call:1
-    src/mesh/proxy/shared/dialed:2 src/mesh/proxy/shared/pool:1 src/rpc/client/one-shot:1 src/rpc/client/pool:3
+    src/mesh/proxy/dialer:1 src/mesh/proxy/peek-hello:1 src/mesh/proxy/shared/accepted:1 src/mesh/proxy/shared/call:1
+    src/mesh/proxy/shared/dialed:1 src/mesh/proxy/shared/pool:1 src/rpc/client/one-shot:1 src/rpc/client/pool:3
     src/rpc/server/intake:1 src/rpc/server/server:1 src/server/joining/conversation:2 src/server/peering/accept:1
     src/server/peering/closed-routes:1 src/server/peering/dial:2 src/server/peering/exporter:1
     src/server/peering/inflow:1 src/server/peering/link:2 src/server/peering/offers:2 src/server/port/packet-link:1
-    src/server/sites/forwarding:1 src/server/sites/hub-end:1 src/wire/calls/session:1 src/wire/grpc/server:2
+    src/server/sites/forwarding:1 src/server/sites/hub-end:1 src/wire/calls/session:2 src/wire/grpc/server:2
     src/wire/http/agent-client:1 src/wire/http/client:1 src/wire/http/recent-reads:1 src/wire/s3/exchange:2
     src/wire/s3/failures:1 src/wire/tunnel/resumable-connection:1 src/wire/tunnel/resumable:1 src/wire/tunnel/sender:1
     src/wire/tunnel/session:4 src/wire/yamux/session:2 actors/federation/packet-links:1

@@ -40,7 +40,7 @@ import { apiOf, otherFolder, readyFields, refusalText, welcome } from '../first-
 import { inspectAddress, inspectFlags } from '../inspect-flags.ts';
 import { withKeptLock } from '../kept-lock.ts';
 import { loneAddressFile } from '../lone-address.ts';
-import { reportReadyStatus } from '../readiness.ts';
+import { reportReadyStatus, untilPortsOpen } from '../readiness.ts';
 import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 import { strayWarning } from '../stray-arguments.ts';
 
@@ -189,7 +189,7 @@ async function start(surroundings: StartSurroundings, order: StartOrder): Promis
     const facts = { program, plan, folder, continues, readyMs, agent };
     if (plan.log.json ?? surroundings.output === 'pipe') log.info('ready', readyFields(facts));
     else terminal.out(welcome(facts));
-    if (surroundings.systemdWaits) void reportReadyStatus(agent, world, log);
+    if (surroundings.systemdWaits) void reportReadyStatus(world, log);
   };
   let noted: Promise<void> | undefined;
   const started = (agent: RunningAgent): void => {
@@ -267,7 +267,7 @@ async function hasData(folder: string, { disk }: World): Promise<boolean> {
   }
 }
 
-/** Resolves when there is a leader, or to `false` if the agent ends before that. */
+/** Resolves when there is a leader and the ports are open, or to `false` if the agent ends before that. */
 async function untilReady(
   agent: RunningAgent,
   { plan, log, world }: { readonly plan: AgentPlan; readonly log: Log; readonly world: World },
@@ -280,7 +280,7 @@ async function untilReady(
   const request = DCSpecificRequest.of({ Datacenter: plan.datacenter });
   for (let looks = 1; !life.over; looks += 1) {
     const leader = await agent.context.rpc.call(STATUS_LEADER, request).catch(() => '');
-    if (leader !== '') return true;
+    if (leader !== '') return untilPortsOpen(agent, world.clock, log);
     if (looks === LOOKS_BEFORE_WARNING) {
       log.warn('no leader yet: if the data belong to several servers, start the others too');
     }

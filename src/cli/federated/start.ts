@@ -39,7 +39,7 @@ import { CommandError } from '../command.ts';
 import { apiOf, refusalText } from '../first-steps.ts';
 import { inspectAddress } from '../inspect-flags.ts';
 import { obstacleInSettings } from '../moved-settings.ts';
-import { reportReadyStatus } from '../readiness.ts';
+import { reportReadyStatus, untilPortsOpen } from '../readiness.ts';
 import { raftRefusal } from './damage-remedy.ts';
 import { warnOfClosedFormers } from './former-addresses.ts';
 import { openOwnGateway } from './gateway.ts';
@@ -180,7 +180,7 @@ async function run(
     };
     if (plan.log.json ?? output === 'pipe') log.info('ready', federatedFields(facts));
     else terminal.out(federatedWelcome(facts));
-    if (surroundings.systemdWaits) void reportReadyStatus(agent, world, log);
+    if (surroundings.systemdWaits) void reportReadyStatus(world, log);
   };
   const client =
     gateway && (surroundings.ownApi?.() ?? new HttpClient({ url: apiOf(plan), verify: true }));
@@ -265,7 +265,8 @@ async function accompany(
       openOwnGateway(world, agent, place);
     }
     await Promise.all([known, place && untilGatewayListens(waiting)]);
-    if (!over.signal.aborted) ready();
+    const isOpen = !over.signal.aborted && (await untilPortsOpen(agent, world.clock, log));
+    if (isOpen && !over.signal.aborted) ready();
     return undefined;
   } catch (error) {
     void agent.root.shutdown();

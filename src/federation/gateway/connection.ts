@@ -26,6 +26,7 @@ import { WaitController } from '../../world/signals.ts';
 import type { ByteStream, Clock, Network, TimerId } from '../../world/world.ts';
 import type { LineCounter } from '../lines/beside-tunnels.ts';
 import type { RelaySlot } from '../paths/relay-limits.ts';
+import { RELAYED } from '../sites/limits.ts';
 import type { SiteArrival, SiteCall } from '../sites/tunnels/rules.ts';
 import type { Candidates } from './candidates.ts';
 import { type ClientHello, ClientHelloReader } from './client-hello.ts';
@@ -68,7 +69,7 @@ export interface GatewayProxyOptions {
    */
   readonly loopback?: string;
   /** Finds the routes to local services. Without it, only the routes of `update` are known. */
-  readonly services?: Pick<ServiceRoutes, 'find' | 'tally'>;
+  readonly services?: Pick<ServiceRoutes, 'find' | 'tally' | 'countLimit'>;
   /** Why the routes cannot be kept up to date. */
   readonly trouble?: () => GatewayTrouble;
   /** Whether a sender may begin with a PROXY header; it need not. Absent: none may. */
@@ -298,8 +299,12 @@ export class Connection implements JoinListener, Caller {
       else void found.then((route) => this.#connectService(call.serverName, route));
     } else {
       this.#uncount = sites?.countRelayed(call);
-      if (this.#uncount === undefined) refuse('it opens too many connections to another site');
-      else void this.#connectSiteCall(call, undefined);
+      if (this.#uncount !== undefined) return void this.#connectSiteCall(call, undefined);
+      const { burst, rate } = RELAYED;
+      services?.countLimit(
+        `${burst} connections of ${arrival.place} to one site, ${rate} new a second`,
+      );
+      refuse('it opens too many connections to another site');
     }
   }
 
@@ -372,7 +377,7 @@ export class Connection implements JoinListener, Caller {
         if (to !== undefined) this.forwarded = { to, visited, far, hop, use };
         this.#tally = tally;
         if (tally) countConnection(tally);
-        this.#join(far, sentBytes);
+        this.#join(far, sentBytes, use);
         if (this.forwarded && paths?.isAllowed(this.forwarded) === false) this.destroy();
       },
     });
@@ -411,7 +416,7 @@ export class Connection implements JoinListener, Caller {
   }
 
   /** `sentBytes` is how many of the client's bytes `far` has already got. */
-  #join(far: ByteStream, sentBytes = 0): void {
+  #join(far: ByteStream, sentBytes = 0, use: StreamUse = 'plain'): void {
     const { counters, network, cores, paths } = this.#options;
     this.#countOnLine ??= paths?.findLaneCounter?.(far) ?? paths?.findLaneCounter?.(this.#near);
     counters.proxied += 1;
@@ -421,6 +426,7 @@ export class Connection implements JoinListener, Caller {
     if (sentBytes > 0) this.forward(sentBytes);
     this.#reader = undefined;
     const [near, slot] = [this.#near, this.#slot];
+    if (use === 'resumable') near.probeSooner?.();
     this.#joined = network.join(slot?.paced(near) ?? near, slot?.paced(far) ?? far, this, cores);
   }
 

@@ -35,6 +35,8 @@ export interface HelloRace<Hop> {
   readonly hops: Iterable<Hop>;
   /** Aborts when the client has left. */
   readonly signal: AbortSignal;
+  /** How much longer than usual this hop may take, because its line is full. */
+  slackMs?(hop: Hop): number;
   /** `over` aborts when the race has ended. */
   open(hop: Hop, over: AbortSignal): Promise<ByteStream | Error>;
   /** Takes over the stream, whose answer is still unread. It must listen to it before it returns. */
@@ -54,7 +56,10 @@ export async function raceHello<Hop>(race: HelloRace<Hop>): Promise<readonly Err
     attempt: async (hop, over) => {
       const stream = await race.open(hop, over);
       if (stream instanceof Error || over.aborted) return stream;
-      return sendHello(race, stream, over, () => closed.add(stream));
+      const limitMs = ANSWER_MS + (race.slackMs?.(hop) ?? 0);
+      return sendHello({ clock, hello: race.hello, limitMs }, stream, over, () =>
+        closed.add(stream),
+      );
     },
   });
   if (Array.isArray(outcome)) return outcome;
@@ -69,7 +74,11 @@ export async function raceHello<Hop>(race: HelloRace<Hop>): Promise<readonly Err
 
 /** Resolves with the paused stream when it has answered. Otherwise the stream is closed. */
 function sendHello(
-  { clock, hello }: Pick<HelloRace<unknown>, 'clock' | 'hello'>,
+  {
+    clock,
+    hello,
+    limitMs,
+  }: Pick<HelloRace<unknown>, 'clock' | 'hello'> & { readonly limitMs: number },
   stream: ByteStream,
   over: AbortSignal,
   noteClosed: () => void,
@@ -90,13 +99,15 @@ function sendHello(
       settle(new UnansweredError('the next hop has closed the connection without an answer'));
     };
     const late = (): void =>
-      settle(new UnansweredError(`the next hop has not answered within ${ANSWER_MS / 1000} s`));
+      settle(
+        new UnansweredError(`the next hop has not answered within ${Math.round(limitMs / 1000)} s`),
+      );
     const data = (chunk: Uint8Array): void => {
       stream.pause();
       stream.unshift(chunk);
       settle(stream);
     };
-    const timer = clock.setTimeout(late, ANSWER_MS);
+    const timer = clock.setTimeout(late, limitMs);
     over.addEventListener('abort', cancel);
     stream.listen({ data, end: closed, closed });
     stream.write(hello);

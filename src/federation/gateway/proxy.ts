@@ -94,12 +94,18 @@ export class GatewayProxy {
     if (this.#connections.size >= this.#limits.connectionsMax) {
       const limit = this.#limits.connectionsMax;
       this.#warn('connection refused: too many', '', { limit });
+      this.countLimit(`${limit} connections`);
       this.#turnAway(stream, 'too many');
       return;
     }
     const connection = new Connection(stream, visited, this.#shared, arrival);
     this.#connections.add(connection);
     connection.start();
+  }
+
+  /** Lets the status name a limit that has refused a connection. */
+  countLimit(limit: string): void {
+    this.#options.services?.countLimit(limit);
   }
 
   /** Rejects new connections, waits for open ones to end, and closes the rest after `timeoutMs`. */

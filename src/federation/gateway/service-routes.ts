@@ -14,7 +14,7 @@ import { lanAddress, type ServiceInstance, weightOf } from './instances.ts';
 import type { MeshClient } from './mesh-reads.ts';
 import { meshName, type Route } from './routes.ts';
 import type { GatewaySnapshot, Resolver, Subset } from './snapshot.ts';
-import { type Tally, TrafficCounts } from './traffic.ts';
+import { countLimit, type Tally, TrafficCounts } from './traffic.ts';
 
 /** What the reads of a name take, without their outcome. */
 const READS_BYTES = 1_200;
@@ -101,6 +101,11 @@ export class ServiceRoutes {
     const { service } = this.#targetOf(this.#localName(serverName).slice(0, -this.#suffix.length));
     const exists = typeof found !== 'string' || this.#listed.has(service);
     return exists ? this.traffic.of('gateway', service, this.#datacenter) : undefined;
+  }
+
+  /** Counts a connection that a limit of the gateway has refused. */
+  countLimit(limit: string): void {
+    countLimit(this.traffic.of('gateway', '', this.#datacenter), limit);
   }
 
   /**

@@ -167,6 +167,7 @@ async function joinTunnel(
     ...{ clock, serverName, hello, signal },
     failing: sites.failing,
     hops: sites.failing.order(serverName, hops),
+    slackMs: ({ tunnel }) => tunnel.session.slackMs,
     open: async (hop, over) => sites.openStream(hop, call, over),
     join: ({ stream }) => waiting.join(stream, hello.length),
   });

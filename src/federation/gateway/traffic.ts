@@ -2,7 +2,7 @@
 
 import { sameValue } from '../../base/same-value.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import { type Calls, REPORTED_CALLS_MAX } from '../../model/catalog/traffic.ts';
+import { type Calls, LIMIT_MARK, REPORTED_CALLS_MAX } from '../../model/catalog/traffic.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import { pauseUnless } from '../../world/pause.ts';
 import type { Clock } from '../../world/world.ts';
@@ -60,6 +60,11 @@ export function countConnection(tally: Tally): void {
 export function countRefusal(tally: Tally, reason: string): void {
   tally.Refused += 1;
   tally.Reason = reason.slice(0, TEXT_MAX);
+}
+
+/** `limit` says what is limited, and to which number. */
+export function countLimit(tally: Tally, limit: string): void {
+  countRefusal(tally, `${LIMIT_MARK}${limit}`);
 }
 
 /**

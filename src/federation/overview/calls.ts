@@ -1,7 +1,7 @@
 /** Finds the calls that sidecars have refused lately. `call-health.ts` judges those that nobody makes. */
 
 import { SECOND_MS } from '../../base/time.ts';
-import { PEER_PLACE } from '../../model/catalog/traffic.ts';
+import { LIMIT_MARK, PEER_PLACE } from '../../model/catalog/traffic.ts';
 import type { NamedProblem } from '../../model/federation/overview.ts';
 import { callerText } from '../../model/intention/caller.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
@@ -13,7 +13,7 @@ import { found } from '../problems/found.ts';
 import { failingKey } from '../problems/kinds/calls.ts';
 import { misreadIntentions } from '../sites/misread-callers.ts';
 import { namedProblem } from './problems.ts';
-import type { RefusedPair } from './refusals.ts';
+import { isLimited, type RefusedPair } from './refusals.ts';
 
 /** Sidecars report every five seconds. Calls that fail for longer than this keep the problem alive. */
 const FAILING_MS = 20 * SECOND_MS;
@@ -72,6 +72,13 @@ export function denied(sources: CallSources, pair: IntentionPair, since?: string
 function ofRefusal(sources: CallSources, pair: RefusedPair): NamedProblem | undefined {
   const { SeenBy, Source: source, SourceDatacenter, Destination: destination, Reason } = pair;
   const since = timeText(pair.firstMs);
+  if (isLimited(pair)) {
+    const { datacenter } = sources;
+    const service = SeenBy === 'caller' ? source : destination;
+    const limit = Reason.slice(LIMIT_MARK.length);
+    const one = found('calls.limited', { datacenter, service, limit });
+    return namedProblem(one, { key: `calls.limited:${datacenter}:${service}`, since });
+  }
   const isByIntention = SeenBy === 'service' && pair.isDenied;
   if (isByIntention && sources.datacenters.has(SourceDatacenter)) {
     const call = { source, destination };

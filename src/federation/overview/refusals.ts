@@ -4,7 +4,7 @@
  */
 
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
-import { type Calls, DENIED_MARK } from '../../model/catalog/traffic.ts';
+import { type Calls, DENIED_MARK, LIMIT_MARK } from '../../model/catalog/traffic.ts';
 import type { RefusedCalls } from '../../model/federation/overview.ts';
 import type { Clock } from '../../world/world.ts';
 
@@ -23,6 +23,10 @@ export interface RefusedPair
   readonly isDenied: boolean;
   readonly firstMs: number;
   readonly lastMs: number;
+}
+
+export function isLimited({ Reason }: Pick<Calls, 'Reason'>): boolean {
+  return Reason.startsWith(LIMIT_MARK);
 }
 
 function pairKey(one: Calls): string {
@@ -52,10 +56,13 @@ export class RecentRefusals {
       // A sidecar that has restarted counts from zero.
       return one[count] < known ? one[count] : one[count] - known;
     };
-    // A gateway sees the calls that a sidecar has counted already.
-    const rows = now.filter(({ SeenBy }) => SeenBy !== 'gateway');
+    // A gateway sees the calls that a sidecar has counted already, but only it knows its limits.
+    const rows = now.filter((one) => one.SeenBy !== 'gateway' || isLimited(one));
     for (const one of rows) this.#refused(one, growth(one, 'Refused'));
-    for (const one of rows) if (growth(one, 'Connections') > 0) this.#pairs.delete(pairKey(one));
+    for (const one of rows) {
+      // At a limit, some calls get through while others are refused.
+      if (growth(one, 'Connections') > 0 && !isLimited(one)) this.#pairs.delete(pairKey(one));
+    }
   }
 
   /** The time is shorter than the window while the leader is new. */
@@ -77,7 +84,7 @@ export class RecentRefusals {
     this.#expire();
     const lastMs = this.#clock.now();
     const slice = Math.floor(lastMs / SLICE_MS);
-    this.#slices.set(slice, (this.#slices.get(slice) ?? 0) + count);
+    if (one.SeenBy !== 'gateway') this.#slices.set(slice, (this.#slices.get(slice) ?? 0) + count);
     const key = pairKey(one);
     const firstMs = this.#pairs.get(key)?.firstMs ?? lastMs;
     const { SeenBy, Source, SourceDatacenter, Destination, Reason } = one;

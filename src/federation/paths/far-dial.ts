@@ -6,25 +6,14 @@
 import { textOf } from '../../base/errors/text.ts';
 import { joinHostPort } from '../../base/text/host-port.ts';
 import { proxyFor } from '../../wire/http/proxy-choice.ts';
-import { openRoute, ProxyLoginRefused } from '../../wire/http/route.ts';
+import { openRoute } from '../../wire/http/route.ts';
 import { discard } from '../../world/join.ts';
 import { pause } from '../../world/pause.ts';
-import type { ByteStream, ConnectOptions, TimerId, World } from '../../world/world.ts';
+import type { ByteStream, ConnectOptions, ProxyLogin, TimerId, World } from '../../world/world.ts';
 import type { Destinations } from './destinations.ts';
 
 /** A server dials directly for this long before it also tries the HTTP proxy. */
 const DIRECT_FIRST_MS = 300;
-
-/**
- * Knows whether the proxy has lately refused the login, which all dials of a process share. In a node or
- * a gateway, the actor `proxy-login` answers.
- */
-export interface ProxyLogin {
-  /** The refusal with which a dial must fail now; `null` if it may ask the proxy. */
-  findRefusal(): Promise<string | null>;
-  reportAccepted(): void;
-  reportRefused(refusal: string): void;
-}
 
 type FarWorld = Pick<World, 'network' | 'clock' | 'disk' | 'proxies'>;
 
@@ -118,25 +107,12 @@ function proxyOf({ proxies }: FarWorld, to: ConnectOptions): URL | undefined {
 }
 
 async function dialByProxy(world: FarWorld, login: ProxyLogin, to: ConnectOptions) {
-  if (proxyOf(world, to) === undefined) return openWay(world, to);
-  const refusal = await login.findRefusal();
-  if (refusal !== null) throw new ProxyLoginRefused(refusal);
-  try {
-    const stream = await openWay(world, to);
-    login.reportAccepted();
-    return stream;
-  } catch (error) {
-    if (error instanceof ProxyLoginRefused) login.reportRefused(error.message);
-    throw error;
-  }
-}
-
-async function openWay(world: FarWorld, to: ConnectOptions): Promise<ByteStream> {
-  const { network, clock } = world;
+  const { network, clock, proxies } = world;
   const { timeoutMs, ifResolverFails } = to;
+  const withLogin = proxies ? { ...world, proxies: { ...proxies, login } } : world;
   let timer: TimerId | undefined;
   try {
-    const { stream } = await openRoute(world, urlOf(to), {
+    const { stream } = await openRoute(withLogin, urlOf(to), {
       timeoutMs,
       dial: async (host, port) => {
         const opened = await network.connectTcp({

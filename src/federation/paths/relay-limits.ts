@@ -98,6 +98,7 @@ class PacedStream implements ByteStream {
     this.#stream = stream;
     this.#clock = clock;
     this.#charge = charge;
+    stream.readFor?.({ room: PIECE_BYTES });
   }
 
   get bufferedBytes(): number {

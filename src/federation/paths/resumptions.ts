@@ -86,6 +86,25 @@ export class Resumptions {
    * a resumable connection.
    */
   mustEnd(table: PathTable, forwarded: ForwardedConnection, tunnel: Tunnel | undefined): boolean {
+    if (!this.#isReplaced(table, forwarded, tunnel)) return false;
+    return isForbidden(table, forwarded) || !this.#mayBeOutage(table, forwarded);
+  }
+
+  /** A tunnel on a full line falls silent later than others, so it may only seem to work. */
+  #mayBeOutage(table: PathTable, forwarded: ForwardedConnection): boolean {
+    const working = new Set(workingHops(table, forwarded).map(({ via }) => via));
+    const isOnTheWay = (one: Tunnel): boolean =>
+      one.datacenter === forwarded.to || working.has(this.#numberOf(one));
+    return [...this.#open.values()].some((all) =>
+      [...all].some((one) => one.session.isOverdue && isOnTheWay(one)),
+    );
+  }
+
+  #isReplaced(
+    table: PathTable,
+    forwarded: ForwardedConnection,
+    tunnel: Tunnel | undefined,
+  ): boolean {
     if (tunnel === undefined || !('tunnel' in forwarded.hop)) return mustEnd(table, forwarded);
     const hop = { ...forwarded.hop, tunnel: this.#numberOf(tunnel) };
     const working = workingHops(table, forwarded);

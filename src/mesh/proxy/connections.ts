@@ -7,6 +7,7 @@
 import { textOf } from '../../base/errors/text.ts';
 import {
   countConnection,
+  countLimit,
   countRefusal,
   type Tally,
   type TrafficCounts,
@@ -54,6 +55,7 @@ export interface ConnectionsOptions {
   readonly callers: SharedCallers;
   readonly traffic: TrafficCounts;
   readonly cores: JoinCores;
+  readonly windows: { readonly limitBytes: number };
   /** Called when the local service has not accepted a call that was allowed. */
   readonly missedService?: () => void;
 }
@@ -90,7 +92,7 @@ export class ProxyConnections {
     this.#options = options;
     this.#warn = limitedWarnings(options.log, options.world.clock);
     this.#arrivals = new DialQueue(options.world.clock);
-    this.#shares = new PeerShares(options.world.clock);
+    this.#shares = new PeerShares(options.world.clock, options.windows.limitBytes);
   }
 
   /** Connects an accepted stream with its destination. Failures are logged. */
@@ -116,6 +118,7 @@ export class ProxyConnections {
     const { calls } = this.#options;
     if (calls.size + this.#opening >= CONNECTIONS_MAX) {
       this.#warn('connection refused: too many', '', { limit: CONNECTIONS_MAX });
+      countLimit(this.#options.traffic.of('service', '', ''), `${CONNECTIONS_MAX} open calls`);
       turnAway(stream);
       ended?.();
       return;
@@ -236,6 +239,7 @@ export class ProxyConnections {
     const { identity, listener } = terms;
     const { serviceSocket, handshakeTimeoutMs } = listener;
     const era = this.#era;
+    stream.probeSooner?.();
     const { serverName, alpn } = await peekHello(world.clock, stream, handshakeTimeoutMs);
     const shared = await callers.protocolFor(stream, alpn, terms);
     const handshakes = handshakesFor(world.network, shared ? undefined : cores, serviceSocket);

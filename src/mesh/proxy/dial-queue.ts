@@ -5,6 +5,7 @@
  * its turn comes.
  */
 
+import { LIMIT_MARK } from '../../model/catalog/traffic.ts';
 import type { Clock, TimerId } from '../../world/world.ts';
 
 export const DIAL_LIMITS = {
@@ -72,7 +73,12 @@ export class DialQueue {
     for (const waiter of this.#waiters) {
       if (this.#places.size < this.#atOnceMax) waiter.resolve(this.#take());
       else if (nowMs - waiter.sinceMs < waitMs) break;
-      else waiter.reject(new Error(`too many new connections: it has waited ${waitMs / 1000} s`));
+      else
+        waiter.reject(
+          new Error(
+            `${LIMIT_MARK}${this.#atOnceMax} new connections at a time, and it has waited ${waitMs / 1000} s`,
+          ),
+        );
       this.#waiters.delete(waiter);
     }
     if (this.#timer !== undefined) this.#clock.clearTimeout(this.#timer);

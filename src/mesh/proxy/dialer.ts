@@ -17,6 +17,7 @@ import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import { TlsError } from '../../world/errors.ts';
 import { discard } from '../../world/join.ts';
 import type { JoinCores } from '../../world/join-types.ts';
+import { pause } from '../../world/pause.ts';
 import { RACE_IS_OVER, raceHops, type Winner } from '../../world/race-hops.ts';
 import type { ByteStream, World } from '../../world/world.ts';
 import type { ProxyIdentity } from './agent-client.ts';
@@ -33,6 +34,8 @@ import { type IsShared, ProxyUpstream } from './upstream.ts';
 
 /** Addresses of one target that are tried for one connection. */
 const ATTEMPTS_MAX = 3;
+/** For so long after an early port has opened, and until a call has got through, a failed dial is repeated. */
+const EARLY = { forMs: 20_000, pauseMs: 250 } as const;
 
 export interface DialerOptions {
   readonly world: Pick<World, 'network' | 'clock' | 'random'>;
@@ -41,6 +44,8 @@ export interface DialerOptions {
   readonly cores?: JoinCores;
   /** Absent: each call gets a connection of its own. */
   readonly pools?: ConnectionPools;
+  /** The node is starting, and its gateway or its first tunnel may come a moment after the port. */
+  readonly isEarly?: boolean;
   /**
    * Called with the settings that only an Envoy would apply. It is called repeatedly with the same
    * ones.
@@ -60,6 +65,7 @@ interface Wish {
 /** What one connection has tried so far. */
 interface Dial extends Wish {
   readonly settings: UpstreamSettings;
+  readonly hasFartherPlace: boolean;
   readonly tried: Set<string>;
   readonly problems: string[];
 }
@@ -81,6 +87,7 @@ export class UpstreamDialer {
   readonly #upstreams = new WeakMap<UpstreamSettings, ProxyUpstream>();
   readonly #nearest = new WeakMap<UpstreamSettings, NearestUpstream>();
   readonly #queues = new WeakMap<UpstreamSettings, DialQueue>();
+  #patientUntilMs: number | undefined;
 
   constructor(options: DialerOptions) {
     this.#options = options;
@@ -102,7 +109,7 @@ export class UpstreamDialer {
   /** Resolves with the stream of one call. A `SharedCall` has not been answered yet. */
   async dial(settings: UpstreamSettings, identity: ProxyIdentity): Promise<ByteStream> {
     const { world, pools, cores } = this.#options;
-    const first = await this.#findCarrier(settings, { identity, pools, cores });
+    const first = await this.#findFirstCarrier(settings, { identity, pools, cores });
     if (!(first instanceof DialedConnection)) return first;
     // The call is joined with its caller by then, and so must stay in this process.
     return new SharedCall(world.clock, first, (kind) =>
@@ -112,6 +119,26 @@ export class UpstreamDialer {
         cores: undefined,
       }),
     );
+  }
+
+  /** Must be called when the ports have opened. */
+  noteOpened(): void {
+    const { isEarly, world } = this.#options;
+    this.#patientUntilMs ??= isEarly ? world.clock.monotonic() + EARLY.forMs : -Infinity;
+  }
+
+  async #findFirstCarrier(settings: UpstreamSettings, wish: Wish): Promise<Carrier> {
+    const { clock } = this.#options.world;
+    this.noteOpened();
+    for (; ; await pause(clock, EARLY.pauseMs)) {
+      try {
+        const carrier = await this.#findCarrier(settings, wish);
+        this.#patientUntilMs = -Infinity;
+        return carrier;
+      } catch (error) {
+        if (clock.monotonic() >= (this.#patientUntilMs ?? -Infinity)) throw error;
+      }
+    }
   }
 
   #findCarrier(settings: UpstreamSettings, wish: Wish): Promise<Carrier> {
@@ -132,7 +159,7 @@ export class UpstreamDialer {
     const failures: string[] = [];
     for await (const place of nearest.candidates(world.random.float(), sharingOf(wish))) {
       try {
-        const far = await this.#dialIn(place, wish);
+        const far = await this.#dialIn(place, wish, !nearest.isFarthest(place));
         nearest.succeeded(place);
         return far;
       } catch (error) {
@@ -143,11 +170,19 @@ export class UpstreamDialer {
     throw new Error((failures.length > 0 ? failures : none).join('; '));
   }
 
-  async #dialIn(settings: UpstreamSettings, wish: Wish): Promise<Carrier> {
+  async #dialIn(settings: UpstreamSettings, wish: Wish, hasFartherPlace = false): Promise<Carrier> {
     const { identity, pools, cores } = wish;
     const upstream = this.upstream(settings, identity);
     const share = this.#options.world.random.float();
-    const dial: Dial = { settings, identity, pools, cores, tried: new Set(), problems: [] };
+    const dial: Dial = {
+      settings,
+      identity,
+      pools,
+      cores,
+      hasFartherPlace,
+      tried: new Set(),
+      problems: [],
+    };
     const first = await this.#dialAny(await upstream.destinations(share, sharingOf(wish)), dial);
     if (first !== undefined) return first;
     const latest = await upstream.latestDestinations(share);
@@ -192,6 +227,7 @@ export class UpstreamDialer {
       identity,
       hops: untried,
       hasFailover: destination !== last,
+      hasFartherPlace: dial.hasFartherPlace,
       timeoutMs: connectTimeoutMs,
       race: ({ hops: some, timeoutMs: allMs }, alpn) =>
         this.#race(some, destination, dial, { timeoutMs: Math.ceil(allMs / chosen.length), alpn }),

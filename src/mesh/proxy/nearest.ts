@@ -99,6 +99,10 @@ export class NearestUpstream {
     }
   }
 
+  isFarthest(place: UpstreamSettings): boolean {
+    return this.#places.at(-1) === place;
+  }
+
   succeeded(place: UpstreamSettings): void {
     this.#passedOverAtMs.delete(place);
     this.#last = place;

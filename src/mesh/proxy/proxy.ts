@@ -68,6 +68,7 @@ export class ConnectProxy {
   async follow({ service, listeners }: ProxySettings): Promise<OpenedListeners> {
     this.#service = service;
     const opened = await this.#listeners.set(listeners);
+    if (opened.open.length > 0) this.#dialer.noteOpened();
     this.#callers.follow(opened.open.map(({ settings }) => settings));
     const identity = this.#identity;
     // Upstreams are read at once, so that they can be reached even if the agent stops.

@@ -14,6 +14,9 @@ export const PEER_PLACE = 'peer:';
  */
 export const DENIED_MARK = 'denied';
 
+/** The beginning of a `Reason` if a limit has refused the call. It is part of the protocol too. */
+export const LIMIT_MARK = 'limit: ';
+
 export const Calls = record('Calls', {
   /** `caller`, `gateway` or `service`: whose proxy has counted. `catalog`: nothing is counted. */
   SeenBy: str,

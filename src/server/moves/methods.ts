@@ -10,7 +10,7 @@ import {
   retirementRow,
 } from '../../federation/moves/former-addresses.ts';
 import { Destinations } from '../../federation/paths/destinations.ts';
-import { type ProxyLogin, withCheckedNames, withProxy } from '../../federation/paths/far-dial.ts';
+import { withCheckedNames, withProxy } from '../../federation/paths/far-dial.ts';
 import { localityIn } from '../../federation/paths/stored.ts';
 import { sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import { presentAuthority } from '../../federation/secrets/succession.ts';
@@ -30,7 +30,7 @@ import {
 } from '../../rpc/methods/former-addresses.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { World } from '../../world/world.ts';
+import type { ProxyLogin, World } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import { describeMoves, listFollowers } from './followers.ts';
 

@@ -6,7 +6,7 @@
 import type { ClientHello } from '../../federation/gateway/client-hello.ts';
 import { DOMAIN } from '../../federation/joining/authority.ts';
 import { readSeenHub } from '../../federation/lineage/unknown-sites.ts';
-import { type ProxyLogin, withProxy } from '../../federation/paths/far-dial.ts';
+import { withProxy } from '../../federation/paths/far-dial.ts';
 import { dialFault, type LinkFault, refusalFault } from '../../federation/sites/faults.ts';
 import {
   dialHub,
@@ -16,7 +16,7 @@ import {
 } from '../../federation/sites/handshake.ts';
 import { givenAddressIn, type Hub, hubIn, writeHub } from '../../federation/sites/records.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { ByteStream, World } from '../../world/world.ts';
+import type { ByteStream, ProxyLogin, World } from '../../world/world.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import type { MeshDeps } from './forwarding.ts';
 import { forwardByHello } from './forwarding.ts';

@@ -4,6 +4,7 @@
  * while no call sends. Invalid input ends this session, and affects nothing else.
  */
 
+import { cutError } from '../../world/cuts.ts';
 import type { ByteStream, Clock, Endpoint, TimerId } from '../../world/world.ts';
 import { FrameSender } from '../tunnel/sender.ts';
 import { SIGNAL_FLAGS, type Signal, type StreamCarrier, TunnelStream } from '../tunnel/stream.ts';
@@ -12,6 +13,11 @@ import { FLAG, FRAME, FrameParser, type YamuxHeader } from '../yamux/frames.ts';
 import { CALL_MESSAGE_BYTES_MAX, type CallMessage, decodeCallMessage } from './messages.ts';
 
 const TICK_MS = 500;
+/**
+ * TCP's keepalive pauses while any bytes are unacknowledged, for all calls of the connection. So an end that
+ * has sent something and heard nothing for this long sends a ping, and closes after as long again.
+ */
+const UNHEARD_MS = 30_000;
 const ID_MAX = 0xffff_fff0;
 /** The acceptor answers an opening within this time, unless a frame of the call does so earlier. */
 export const ANSWER_DELAY_MS = 200;
@@ -36,6 +42,8 @@ export interface CallListener {
   answered?(id: number, answer: Answer): void;
   /** Called after each chunk that has arrived. */
   heard?(): void;
+  /** Sends the ping after `UNHEARD_MS`, if the owner wants to follow its answer. */
+  probe?(): void;
   closed(error: Error): void;
 }
 
@@ -62,6 +70,9 @@ export class CallSession implements StreamCarrier {
   /** Where the payload of the current frame goes: to a stream, into a message, or nowhere. */
   #target: TunnelStream | { readonly text: Buffer; filled: number } | undefined;
   #timer: TimerId | undefined;
+  /** When this end has sent its first frame since it has last heard the other. */
+  #unheardSinceMs: number | undefined;
+  #unheardTimer: TimerId | undefined;
   #life: 'open' | 'draining' | 'ended' | 'closed' = 'open';
 
   constructor(options: CallSessionOptions) {
@@ -78,7 +89,10 @@ export class CallSession implements StreamCarrier {
     this.#sender = new FrameSender(connection, clock, {
       layer: 'sidecars',
       gathers: true,
-      sending: (id) => listener.sending?.(id),
+      sending: (id) => {
+        this.#expectReply();
+        listener.sending?.(id);
+      },
       stalled: () => this.close(new Error('the other sidecar does not read')),
     });
     connection.lendChunks?.();
@@ -120,7 +134,17 @@ export class CallSession implements StreamCarrier {
     this.#sender.send(FRAME.data, FLAG.none, 0, Buffer.from(JSON.stringify(message)));
   }
 
+  /** As `Pace.slackMs`. */
+  get slackMs(): number {
+    return this.#sender.pace.slackMs;
+  }
+
+  noteRoundTrip(ms: number): void {
+    this.#sender.noteRoundTrip(ms);
+  }
+
   ping(): void {
+    this.#expectReply();
     this.#sender.ping();
   }
 
@@ -140,7 +164,9 @@ export class CallSession implements StreamCarrier {
     this.#life = 'closed';
     this.#parser.stop();
     this.#sender.stop();
-    if (this.#timer !== undefined) clock.clearTimeout(this.#timer);
+    for (const timer of [this.#timer, this.#unheardTimer]) {
+      if (timer !== undefined) clock.clearTimeout(timer);
+    }
     // A stream that has sent and received all still has its last bytes to give to a slow reader.
     for (const stream of [...this.#streams.values()].filter(({ isComplete }) => !isComplete)) {
       if (how === 'lost') stream.lose(error);
@@ -170,10 +196,39 @@ export class CallSession implements StreamCarrier {
     if (this.#life === 'draining') this.drain();
   }
 
+  // The methods below notice a dead connection.
+
+  #expectReply(): void {
+    if (this.#unheardSinceMs !== undefined || this.#life === 'closed') return;
+    this.#unheardSinceMs = this.#options.clock.monotonic();
+    if (this.#unheardTimer === undefined) this.#checkUnheardIn(UNHEARD_MS);
+  }
+
+  /** `pingedForMs` is the value of `#unheardSinceMs` for which a ping was sent. */
+  #checkUnheardIn(ms: number, pingedForMs?: number): void {
+    const { clock, listener } = this.#options;
+    this.#unheardTimer = clock.setTimeout(() => {
+      this.#unheardTimer = undefined;
+      if (this.#streams.size === 0) this.#unheardSinceMs = undefined;
+      const sinceMs = this.#unheardSinceMs;
+      if (sinceMs === undefined) return;
+      const leftMs = sinceMs + UNHEARD_MS - clock.monotonic();
+      if (leftMs > 0) this.#checkUnheardIn(Math.ceil(leftMs));
+      else if (sinceMs === pingedForMs) {
+        this.close(cutError('the other sidecar has not answered for a minute'));
+      } else {
+        this.#checkUnheardIn(UNHEARD_MS, sinceMs);
+        if (listener.probe) listener.probe();
+        else this.ping();
+      }
+    }, ms);
+  }
+
   // The methods below read the frames that arrive.
 
   #read(chunk: Uint8Array): void {
     this.heardAtMs = this.#options.clock.monotonic();
+    this.#unheardSinceMs = undefined;
     this.#parser.feed(chunk);
     if (this.#life === 'closed') return;
     this.#options.listener.heard?.();
@@ -195,7 +250,7 @@ export class CallSession implements StreamCarrier {
     if (version !== 0 || type > FRAME.ping) {
       this.#fail(`a frame of version ${version}, type ${type}`);
     } else if (type === FRAME.ping) {
-      if (!this.#sender.pinged(flags)) this.#fail('a stray answer');
+      if (!this.#sender.pinged(flags, length)) this.#fail('a stray answer');
     } else if (id === 0) this.#expectMessage(type, length);
     else if (id > this.lastId) this.#takeOpening(type, flags, id);
     else {

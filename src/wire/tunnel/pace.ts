@@ -29,6 +29,13 @@ const LATE_MARGIN = 1.5;
 /** How many ticks of the session a large budget lasts without being used. */
 const UNUSED_TICKS_MAX = 4;
 
+/** A full queue drops packets, and one that is dropped twice arrives after about seven round trips. */
+const SLACK = { roundTrips: 8, maxMs: 30_000 } as const;
+/** A queue drains after its losses, and fills again. So its length is remembered for this long, unless it is empty. */
+const PEAK_MS = 60_000;
+/** A delay below this is no sign of a full line, and every limit of silence allows for it. */
+const USUAL_DELAY_MS = 200;
+
 /**
  * A tunnel carries the connections that sidecars share. If it too held bytes back on a poor line, a small
  * call would wait there behind its own sidecar's transfer, and both layers would slow that down.
@@ -54,6 +61,11 @@ export class Pace {
   #marked = 0;
   #confirmed = 0;
   #baseMs: number | undefined;
+  #latestMs = 0;
+  #toldSlackMs = 0;
+  /** An answer, and the longest delay that two in a row have had. An outage delays only those that overlap. */
+  #former = { ms: 0, atMs: 0 };
+  #peak = { ms: 0, atMs: 0 };
   #unusedTicks = 0;
 
   constructor(layer: PacedLayer) {
@@ -92,6 +104,41 @@ export class Pace {
   /** The round trip without a queue; `undefined` before the first answer. */
   get roundTripMs(): number | undefined {
     return this.#baseMs;
+  }
+
+  /**
+   * How much longer than usual an answer may take, because recent ones have waited in a queue. Other
+   * programs can fill the line, and it then still works.
+   */
+  get slackMs(): number {
+    return Math.max(this.#slackFor(this.#latestMs), this.lastingSlackMs, this.#toldSlackMs);
+  }
+
+  /** The part of the slack that no outage can have caused. Each ping tells it to the other end. */
+  get lastingSlackMs(): number {
+    return Math.floor(this.#slackFor(this.#peak.ms));
+  }
+
+  /** An end that only answers the heartbeats of the other has no measurement of its own. */
+  noteToldSlack(ms: number): void {
+    this.#toldSlackMs = Math.min(ms, SLACK.maxMs);
+  }
+
+  #slackFor(roundTripMs: number): number {
+    const queueMs = roundTripMs - (this.#baseMs ?? roundTripMs) - USUAL_DELAY_MS;
+    return Math.min(Math.max(SLACK.roundTrips * queueMs, 0), SLACK.maxMs);
+  }
+
+  /** Takes the time of an answer. */
+  noteRoundTrip(ms: number, nowMs: number): void {
+    this.#latestMs = ms;
+    this.#toldSlackMs = 0;
+    if (nowMs - ms < this.#former.atMs) return;
+    const lastingMs = Math.min(ms, this.#former.ms);
+    this.#former = { ms, atMs: nowMs };
+    const isRemembered = nowMs - this.#peak.atMs < PEAK_MS && this.#slackFor(ms) > 0;
+    if (lastingMs < this.#peak.ms && isRemembered) return;
+    this.#peak = { ms: lastingMs, atMs: nowMs };
   }
 
   get #isLimited(): boolean {
@@ -133,6 +180,7 @@ export class Pace {
     const mark = this.#marks.shift();
     if (mark === undefined) return false;
     const tookMs = nowMs - mark.atMs;
+    this.noteRoundTrip(tookMs, nowMs);
     const bytes = mark.sent - this.#confirmed;
     const isLimited = mark.isLimited || this.#isLimited;
     this.#confirmed = mark.sent;

@@ -45,6 +45,7 @@ export class FrameSender {
   readonly #options: SenderOptions;
   readonly #waiting = new Set<TunnelStream>();
   #isFlushDue = false;
+  #doubtsDelay = false;
   #isStopped = false;
 
   constructor(connection: ByteStream, clock: Clock, options: SenderOptions) {
@@ -68,17 +69,35 @@ export class FrameSender {
 
   ping(): void {
     this.pace.marked(this.#clock.monotonic());
-    this.send(FRAME.ping, FLAG.syn, 0, 0);
+    this.send(FRAME.ping, FLAG.syn, 0, this.pace.lastingSlackMs);
   }
 
   /** Takes a ping of the other end, or its answer to one. Returns false if no ping was open. */
-  pinged(flags: number): boolean {
+  pinged(flags: number, value: number): boolean {
+    if (flags & FLAG.syn) this.pace.noteToldSlack(value);
+    const { slackMs } = this.pace;
     if (flags & FLAG.syn) this.send(FRAME.ping, FLAG.ack, 0, 0);
     else if (!this.pace.answered(this.#clock.monotonic())) return false;
     // The budget may have fallen below the bytes that no ping follows, and only an answer makes room.
     else if (this.pace.isMarkDue) this.ping();
     else if (this.#waiting.size > 0) this.#flushSoon();
+    this.#confirmDelay(slackMs);
     return true;
+  }
+
+  /** Takes the time of an answer that is not that of a ping. */
+  noteRoundTrip(ms: number): void {
+    const { slackMs } = this.pace;
+    this.pace.noteRoundTrip(ms, this.#clock.monotonic());
+    this.#confirmDelay(slackMs);
+  }
+
+  /** An answer that is suddenly late may have met an outage, and no queue. The next one tells which. */
+  #confirmDelay(formerSlackMs: number): void {
+    this.#doubtsDelay ||= this.pace.slackMs > 2 * formerSlackMs;
+    if (!this.#doubtsDelay || this.pace.isWaiting) return;
+    this.#doubtsDelay = false;
+    if (this.pace.slackMs > 0) this.ping();
   }
 
   /** Must be called twice a second, unless the pace is settled. */

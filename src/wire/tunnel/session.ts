@@ -27,6 +27,8 @@ const TICK_MS = 500;
  * which also keeps proxies and NATs from closing the tunnel.
  */
 const PING_TICKS = { dialer: 2, acceptor: 3 } as const;
+/** While frames keep arriving, a ping measures the line after so many ticks, so that a growing queue is known. */
+const MEASURE_TICKS = 4;
 const SILENT_TICKS = 5;
 const SILENT_ROUND_TRIPS = 4;
 const CLOSE_TICKS = 40;
@@ -85,6 +87,8 @@ export class TunnelSession implements StreamCarrier {
   readonly local: Endpoint;
   readonly remote: Endpoint;
   readonly meter = new LineMeter();
+  /** For how long its connection had been idle, if that was closed from outside during a rest. */
+  idleAtEndMs: number | undefined;
   readonly #options: TunnelOptions;
   readonly #parser: FrameParser;
   readonly #sender: FrameSender;
@@ -97,10 +101,13 @@ export class TunnelSession implements StreamCarrier {
   #allowance: number | undefined;
   #heardAtMs = 0;
   #quietTicks = 0;
+  /** The ticks since the first frame of a stream or a message that no ping has followed. */
+  #unmeasuredTicks: number | undefined;
   /** The pause between two pings while nothing waits for an answer; absent until both ends agree on one. */
   #heartbeatMs: number | undefined;
   /** Whether a stream or a message has had a frame since the last ping after a quiet second. */
   #hasWorked = true;
+  #restMaxMs = Infinity;
   #isResting = false;
   #wokeAtMs = 0;
   #timer: TimerId;
@@ -123,7 +130,7 @@ export class TunnelSession implements StreamCarrier {
     this.#sender = new FrameSender(connection, clock, {
       layer: 'tunnel',
       sending: () => {
-        this.#hasWorked = true;
+        this.#noteWork();
         this.#wake();
       },
       sent: (id, bytes) => this.#countFrame('sent', id, bytes),
@@ -133,8 +140,8 @@ export class TunnelSession implements StreamCarrier {
     this.#pace = this.#sender.pace;
     connection.listen({
       data: (chunk) => this.#read(chunk),
-      end: () => this.close(new Error('the other side has closed the tunnel')),
-      closed: (error) => this.close(error ?? new Error('the tunnel was closed')),
+      end: () => this.#lose(new Error('the other side has closed the tunnel')),
+      closed: (error) => this.#lose(error ?? new Error('the tunnel was closed')),
     });
     this.#sender.ping();
   }
@@ -145,6 +152,17 @@ export class TunnelSession implements StreamCarrier {
    */
   get isSilent(): boolean {
     return this.#isSilent;
+  }
+
+  /** Whether only its slack keeps it from being silent. */
+  get isOverdue(): boolean {
+    return !this.#isSilent && !this.#isResting && this.#quietTicks >= this.#silentTicks;
+  }
+
+  get #silentTicks(): number {
+    return (
+      SILENT_TICKS + Math.floor((SILENT_ROUND_TRIPS * (this.#pace.roundTripMs ?? 0)) / TICK_MS)
+    );
   }
 
   get isOver(): boolean {
@@ -170,6 +188,11 @@ export class TunnelSession implements StreamCarrier {
     this.#heartbeatMs = heartbeatMs;
   }
 
+  /** Shortens the rests from the next one on. */
+  limitRest(ms: number): void {
+    this.#restMaxMs = ms;
+  }
+
   /** Finds out within seconds whether the line of a resting session still works. */
   probe(): void {
     if (this.#isOver) return;
@@ -182,6 +205,11 @@ export class TunnelSession implements StreamCarrier {
   /** `undefined` before the first ping is answered. */
   get roundTripMs(): number | undefined {
     return this.#pace.roundTripMs;
+  }
+
+  /** As `Pace.slackMs`. */
+  get slackMs(): number {
+    return this.#pace.slackMs;
   }
 
   admit(): void {
@@ -264,12 +292,12 @@ export class TunnelSession implements StreamCarrier {
         this.#fail('more than a greeting before it was admitted');
       if (this.#isOver) return false;
     }
-    if (type !== FRAME.ping) this.#hasWorked = true;
+    if (type !== FRAME.ping) this.#noteWork();
     this.#countFrame('received', id, type === FRAME.data ? length : 0);
     if (version !== 0 || type > FRAME.ping)
       this.#fail(`a frame of version ${version}, type ${type}`);
     else if (type === FRAME.ping) {
-      if (!this.#sender.pinged(flags)) this.#fail('a stray answer');
+      if (!this.#sender.pinged(flags, length)) this.#fail('a stray answer');
     } else if (type === FRAME.windowUpdate) this.#streams.get(id)?.signalled(flags, length);
     else if (id === 0 || flags & FLAG.syn) this.#expectText(id, flags, length);
     else {
@@ -352,22 +380,39 @@ export class TunnelSession implements StreamCarrier {
     const isIdle = !this.#hasWorked && !this.#pace.isWaiting && this.#pace.isSettled;
     if (isIdle && this.#heartbeatMs !== undefined) {
       this.#isResting = true;
-      const restMs = this.#heartbeatMs + HEARTBEAT_DELAY_MS[side];
+      const restMs = Math.min(this.#heartbeatMs + HEARTBEAT_DELAY_MS[side], this.#restMaxMs);
       this.#timer = clock.setTimeout(() => this.probe(), restMs);
       return;
     }
     this.#quietTicks += 1;
+    if (this.#pace.isWaiting) this.#unmeasuredTicks = undefined;
+    else if (this.#unmeasuredTicks !== undefined) this.#unmeasuredTicks += 1;
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
     this.#sender.tick();
-    const slowTicks = Math.floor((SILENT_ROUND_TRIPS * (this.#pace.roundTripMs ?? 0)) / TICK_MS);
-    if (this.#quietTicks >= CLOSE_TICKS) {
-      this.close(new Error(`no answer for ${(CLOSE_TICKS * TICK_MS) / 1000} s`));
-    } else if (this.#quietTicks >= SILENT_TICKS + slowTicks) {
+    const overdueTicks = this.#quietTicks - Math.floor(this.slackMs / TICK_MS);
+    if (overdueTicks >= CLOSE_TICKS) {
+      this.close(new Error(`no answer for ${Math.floor((this.#quietTicks * TICK_MS) / 1000)} s`));
+    } else if (overdueTicks >= this.#silentTicks) {
       if (!this.#isSilent) this.#setSilent(true);
     } else if (this.#quietTicks >= PING_TICKS[side] && !this.#pace.isWaiting) {
       this.#hasWorked = false;
-      this.#sender.ping();
-    }
+      this.#measure();
+    } else if ((this.#unmeasuredTicks ?? 0) >= MEASURE_TICKS) this.#measure();
+  }
+
+  #measure(): void {
+    this.#unmeasuredTicks = undefined;
+    this.#sender.ping();
+  }
+
+  #noteWork(): void {
+    this.#hasWorked = true;
+    this.#unmeasuredTicks ??= 0;
+  }
+
+  #lose(error: Error): void {
+    if (this.#isResting) this.idleAtEndMs = this.#options.clock.monotonic() - this.#heardAtMs;
+    this.close(error);
   }
 
   #wake(): void {

@@ -102,6 +102,10 @@ export class TunnelStream implements ByteStream {
     return this.#unsentBytes;
   }
 
+  get room(): number {
+    return Math.min(this.#maySend - this.#unsentBytes, this.#budget?.writeBytes ?? Infinity);
+  }
+
   get isClosed(): boolean {
     return this.#life !== 'open';
   }
@@ -169,7 +173,7 @@ export class TunnelStream implements ByteStream {
     this.#maySend -= sent;
     if (sent === chunk.length) return this.#unsentBytes === 0;
     this.#unsent.push(this.#keep(chunk.subarray(sent)));
-    this.#unsentBytes += chunk.length - sent;
+    this.#countUnsent(chunk.length - sent);
     if (this.#maySend > 0) this.#carrier.wait(this);
     return false;
   }
@@ -204,7 +208,7 @@ export class TunnelStream implements ByteStream {
     if (size === first.length) this.#unsent.shift();
     else this.#unsent[0] = first.subarray(size);
     this.#maySend -= size;
-    this.#unsentBytes -= size;
+    this.#countUnsent(-size);
     send(first.subarray(0, size));
     if (size === first.length) giveBack(first);
     if (this.#unsentBytes > 0) {
@@ -286,7 +290,7 @@ export class TunnelStream implements ByteStream {
 
   #stopSending(): void {
     this.#unsent = [];
-    this.#unsentBytes = 0;
+    this.#countUnsent(-this.#unsentBytes);
     this.#carrier.finished(this);
   }
 
@@ -357,6 +361,11 @@ export class TunnelStream implements ByteStream {
     this.#outgoing = 'ended';
     this.#carrier.signal(this, 'fin', 0);
     if (this.#incoming === 'ended') this.close();
+  }
+
+  #countUnsent(delta: number): void {
+    this.#unsentBytes += delta;
+    this.#budget?.countUnsent(delta);
   }
 
   #hold(delta: number): void {

@@ -8,6 +8,8 @@
  * - The *growth* lets a fast stream fill a long line. Each stream gets only a fraction of what the
  *   others have left, so there is always some for the next one.
  *
+ * The bytes that streams have read and cannot send yet count too. Reads shrink as they near a quarter of it.
+ *
  * A process has one budget. Each other end has a part with a limit of its own, which draws on the whole.
  */
 
@@ -18,6 +20,10 @@ export const WINDOW_FIRST = 256 * 1024;
 const WINDOW_MIN = 4 * 1024;
 /** A lone stream may have a quarter of the memory for growth. */
 const GROWTH_DIVISOR = 4;
+
+const UNSENT_SHARE = 1 / 4;
+/** One write may take this part of what is left for unsent bytes. */
+const WRITE_SHARE = 1 / 8;
 
 const MEMORY_SHARE = 1 / 8;
 const BUDGET_BYTES = { min: 32 * MIB, max: 320 * MIB } as const;
@@ -37,10 +43,25 @@ export class WindowBudget {
   #grownStreams = 0;
   #growthBytes = 0;
   #heldBytes = 0;
+  #unsentBytes = 0;
 
   constructor(limitBytes: number, whole?: WindowBudget) {
     this.#limitBytes = limitBytes;
     this.#whole = whole;
+  }
+
+  get limitBytes(): number {
+    return this.#limitBytes;
+  }
+
+  /** The most that a stream should be given at once, since it may have to hold all of it. */
+  get writeBytes(): number {
+    const share = (UNSENT_SHARE * this.#limitBytes - this.#unsentBytes) * WRITE_SHARE;
+    return Math.min(share, this.#whole?.writeBytes ?? Infinity);
+  }
+
+  get #freeBytes(): number {
+    return this.#limitBytes - this.#heldBytes - this.#unsentBytes;
   }
 
   /** The bytes that have arrived, and that their readers have not taken. */
@@ -50,16 +71,13 @@ export class WindowBudget {
 
   /** The window that any stream may have now. */
   get baseBytes(): number {
-    const share = Math.floor((this.#limitBytes - this.#heldBytes) / (2 * this.#streams + 1));
+    const share = Math.floor(this.#freeBytes / (2 * this.#streams + 1));
     return Math.max(WINDOW_MIN, Math.min(share, this.#whole?.baseBytes ?? WINDOW_FIRST));
   }
 
   /** What a stream that has no growth may add to its base now. */
   get offeredGrowthBytes(): number {
-    const freeBytes = Math.min(
-      this.#limitBytes / 2 - this.#growthBytes,
-      this.#limitBytes - this.#heldBytes,
-    );
+    const freeBytes = Math.min(this.#limitBytes / 2 - this.#growthBytes, this.#freeBytes);
     const share = Math.floor(freeBytes / (GROWTH_DIVISOR + this.#grownStreams));
     return Math.max(0, Math.min(share, this.#whole?.offeredGrowthBytes ?? Infinity));
   }
@@ -87,6 +105,11 @@ export class WindowBudget {
     this.#growthBytes += bytes;
     this.#grownStreams += Math.sign(bytes);
     this.#whole?.countGrowth(bytes);
+  }
+
+  countUnsent(delta: number): void {
+    this.#unsentBytes += delta;
+    this.#whole?.countUnsent(delta);
   }
 
   countHeld(delta: number): void {

@@ -19,6 +19,7 @@ import { listen, listenApi } from './api-listener.ts';
 import { descriptorOf, descriptorOfUdp, descriptors, noDescriptorError } from './descriptors.ts';
 import { dialHost, dialSocket, resolveDialed, resolveHost } from './dial.ts';
 import { directProblem } from './direct/check.ts';
+import { KEEP_ALIVE } from './direct/handles.ts';
 import { acceptDirectly, dialDirectly } from './direct/sockets.ts';
 import type { WorkerSettings } from './direct/spreading.ts';
 import { http2Client } from './http2.ts';
@@ -40,21 +41,22 @@ const UDP_RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
  */
 const WASTES_BLOCKS = Number.parseInt(process.versions.node, 10) >= 26;
 
-/** Go's default. Keepalive detects dead peers on idle connections. */
-const KEEP_ALIVE_MS = 15_000;
-
 const SOCKET_OPTIONS = {
   allowHalfOpen: true,
   noDelay: true,
   keepAlive: true,
-  keepAliveInitialDelay: KEEP_ALIVE_MS,
+  keepAliveInitialDelay: KEEP_ALIVE.idleMs,
 } as const;
 
 /**
  * The probes of the dialing side keep a connection alive in NATs, and do not reset the timer of the
  * other side. With equal times, each idle connection between datacenters would carry twice as many.
+ * The connections of calls are worth that: see `probeSooner`.
  */
-const ACCEPTED_OPTIONS = { ...SOCKET_OPTIONS, keepAliveInitialDelay: 4 * KEEP_ALIVE_MS } as const;
+const ACCEPTED_OPTIONS = {
+  ...SOCKET_OPTIONS,
+  keepAliveInitialDelay: 4 * KEEP_ALIVE.idleMs,
+} as const;
 
 export function createNodeNetwork(workers?: WorkerSettings): Network {
   const contexts = new TlsContexts();

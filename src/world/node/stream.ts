@@ -13,7 +13,9 @@ import type {
   TlsHandshake,
 } from '../world.ts';
 import { descriptorOf } from './descriptors.ts';
+import { countWaiting } from './direct/buffers.ts';
 import { GatheredReads } from './direct/gathered-reads.ts';
+import { KEEP_ALIVE } from './direct/handles.ts';
 import { DirectStream } from './direct/stream.ts';
 import { cameAfterEnd, errorBehindEnd, refusesWrites, watchForTruncation } from './false-ends.ts';
 import { SendQueue } from './send-queues.ts';
@@ -66,6 +68,8 @@ export class NodeStream implements ByteStream {
   /** Why a write has failed. The bytes that came before that are still being read. */
   #writeError: Error | undefined;
   #catchesWriteErrors = false;
+  /** The bytes of the write that is under way, as far as they are counted for the process. */
+  #countedBytes = 0;
   /** Its owner has destroyed or reset it, so nothing that is held delays `closed`. */
   #isDropped = false;
   /** Set by `resetAfterWrites`. It has the queue once the system has taken all bytes. */
@@ -106,6 +110,10 @@ export class NodeStream implements ByteStream {
       'finish',
       () => this.#socket.destroyed || closeWith(fd, 'end'),
     );
+  }
+
+  probeSooner(): void {
+    this.#socket.setKeepAlive(true, KEEP_ALIVE.idleMs);
   }
 
   isPeerGone(): boolean {
@@ -232,10 +240,20 @@ export class NodeStream implements ByteStream {
     this.#catchesWriteErrors = true;
     const socket = this.#socket;
     const { _write: write, _writev: writeAll } = socket;
-    const caught = (done: (error?: Error | null) => void) => (error?: Error | null) =>
-      done(error && this.#readsOnAfter(error) ? null : error);
+    const caught = (done: (error?: Error | null) => void) => {
+      this.#countWrite(socket.writableLength);
+      return (error?: Error | null) => {
+        this.#countWrite(0);
+        done(error && this.#readsOnAfter(error) ? null : error);
+      };
+    };
     socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, caught(done));
     if (writeAll) socket._writev = (chunks, done) => writeAll.call(socket, chunks, caught(done));
+  }
+
+  #countWrite(bytes: number): void {
+    countWaiting(bytes - this.#countedBytes);
+    this.#countedBytes = bytes;
   }
 
   #readsOnAfter(writeError: Error): boolean {
@@ -344,6 +362,7 @@ export class NodeStream implements ByteStream {
 
   readonly #onClose = (): void => {
     this.#gone = true;
+    this.#countWrite(0);
     this.#lastWrites?.queue?.stop();
     // Bytes that were read in a pause are still delivered: after a break, only if the listener wants them.
     const deliversRest = this.#listener?.broken ? !this.#isDropped : this.#gathered && !this.#error;

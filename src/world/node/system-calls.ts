@@ -1,5 +1,5 @@
 /**
- * The calls of the C library that Node's sockets lack. They go through `node:ffi`, which needs no addon,
+ * The calls of the C library that Node lacks. They go through `node:ffi`, which needs no addon,
  * so the program stays one file. That module is experimental, and only this file uses it. Where it is
  * missing, or on another system than Linux, each function here does nothing, and says so.
  */
@@ -16,7 +16,7 @@ interface Library {
 }
 
 interface Ffi {
-  dlopen(path: null, functions: object): { readonly functions: Library };
+  dlopen<Functions>(path: null, functions: object): { readonly functions: Functions };
 }
 
 const FUNCTIONS = {
@@ -34,6 +34,8 @@ const STATE = new Uint8Array(new ArrayBuffer(1));
 /** `null`: this Node cannot make the calls. */
 let opened: { readonly functions: Library } | null | undefined;
 
+let trimming: { readonly functions: { malloc_trim(keptBytes: bigint): number } } | undefined;
+
 function library(): Library | undefined {
   if (opened === undefined) opened = open();
   return opened?.functions;
@@ -46,7 +48,7 @@ function open(): { readonly functions: Library } | null {
   process.emitWarning = () => {};
   try {
     const ffi = process.getBuiltinModule('node:ffi') as Ffi | undefined;
-    const loaded = ffi?.dlopen(null, FUNCTIONS) ?? null;
+    const loaded = ffi?.dlopen<Library>(null, FUNCTIONS) ?? null;
     // A module whose declarations have changed throws here, or gives another result.
     return loaded?.functions.ioctl(-1, SIOCOUTQ, NUMBER_BYTES) === -1 ? loaded : null;
   } catch {
@@ -68,6 +70,18 @@ export function hasSystemCalls(): boolean {
 export function closeWith(fd: number, how: keyof typeof LINGER): boolean {
   const value = LINGER[how];
   return library()?.setsockopt(fd, SOCKET.level, SOCKET.linger, value, value.length) === 0;
+}
+
+/** Gives the free pages of the C library's allocator back to the system. */
+export function trimAllocator(): void {
+  if (!hasSystemCalls()) return;
+  try {
+    const ffi = process.getBuiltinModule('node:ffi') as Ffi;
+    trimming ??= ffi.dlopen(null, { malloc_trim: { arguments: ['u64'], return: 'i32' } });
+    trimming.functions.malloc_trim(0n);
+  } catch {
+    // Only the GNU library has this function, and others return their pages by themselves.
+  }
 }
 
 /** The bytes that a TCP socket may still deliver, and its peer has not acknowledged. 0 if that is unknown. */

@@ -21,7 +21,7 @@ const REPEAT_MAX_MS = 10_000;
 /** A sender whose segments are not acknowledged gives up after this time. */
 const TCP_GIVE_UP_MS = 60_000;
 
-/** The keepalive of a proxy's sockets, as in `node/direct/sockets.ts`. */
+/** The keepalive of a proxy's sockets, as in `node/direct/handles.ts`. */
 const KEEPALIVE = { idleMs: 15_000, probeMs: 5_000, probes: 9 } as const;
 
 /** The host and address of one end of a connection. */

@@ -2,12 +2,19 @@
 
 import { describe, expect, it } from 'vitest';
 import { MINUTE_MS } from '../../../src/base/time.ts';
+import {
+  countConnection,
+  countLimit,
+  TrafficCounts,
+} from '../../../src/federation/gateway/traffic.ts';
+import { callProblems } from '../../../src/federation/overview/calls.ts';
 import { RecentRefusals } from '../../../src/federation/overview/refusals.ts';
 import { releaseProblems, releasesOf } from '../../../src/federation/overview/releases.ts';
 import { Calls } from '../../../src/model/catalog/traffic.ts';
 import type { Member } from '../../../src/model/cluster/member.ts';
 import { atOnce } from '../../../src/world/turns.ts';
 import type { Clock } from '../../../src/world/world.ts';
+import { StoreHarness } from '../../support/store/store-harness.ts';
 
 describe('refused calls', () => {
   const report = (Refused: number, Connections = 0) => [
@@ -41,6 +48,28 @@ describe('refused calls', () => {
     refusals.note(report(2), report(2, 1));
     expect([refusals.total().Refused, refusals.pairs()]).toEqual([2, []]);
   });
+
+  it.each(['service', 'gateway'] as const)(
+    'name the limit of a %s, while others pass',
+    (seenBy) => {
+      const { time, refusals } = leader(10 * MINUTE_MS);
+      const counts = new TrafficCounts();
+      countLimit(counts.of(seenBy, '', ''), '20000 open calls');
+      countConnection(counts.of(seenBy, '', ''));
+      refusals.note([], counts.all);
+      const sources = {
+        datacenter: 'hub',
+        datacenters: new Set(['hub']),
+        byDefault: 'deny',
+      } as const;
+      const reader = new StoreHarness().view;
+      const [found] = callProblems({ ...sources, reader, ...time }, [], refusals.pairs());
+      expect(found?.Problem.Kind).toBe('calls.limited');
+      expect(found?.Problem.Cause).toContain(
+        'in hub has refused calls at its limit: 20000 open calls',
+      );
+    },
+  );
 });
 
 describe('releases', () => {

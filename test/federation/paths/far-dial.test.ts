@@ -10,6 +10,7 @@ import {
   withProxy,
   withSpareProxy,
 } from '../../../src/federation/paths/far-dial.ts';
+import { openRoute } from '../../../src/wire/http/route.ts';
 import { silentLog } from '../../../src/world/log/log.ts';
 import { pause } from '../../../src/world/pause.ts';
 import { createSimulation } from '../../../src/world/simulated/simulation.ts';
@@ -90,3 +91,37 @@ it('tries a refused login ever more rarely, and works again once the proxy takes
   await expect(dial(ofCommand)).rejects.toThrow('check the login');
   expect(triedAtMinute).toHaveLength(before + 1);
 });
+
+it.each(['https://payments.test/', 'http://payments.test/'])(
+  'pauses all requests after the proxy has refused that for %s, but not those of another account',
+  async (first) => {
+    const simulation = createSimulation({ seed: 1 });
+    const worldAt = (address: string) =>
+      simulation.host({ name: address, addresses: [address] }).world;
+    let logins = 0;
+    await simulation.settle(
+      worldAt(PROXY).network.listenTcp({ address: PROXY, port: 3128 }, (stream) => {
+        logins += 1;
+        stream.listen({ data: () => stream.write(Buffer.from('HTTP/1.1 407 Login\r\n\r\n')) });
+      }),
+    );
+    const proxy = `http://shop:old@${PROXY}:3128`;
+    const proxies = { http: proxy, https: proxy, except: '', login: createCommandLogin() };
+    const world = { ...worldAt('10.2.0.1'), proxies };
+    const request = async (url: string, other?: URL): Promise<void> => {
+      const { stream } = await openRoute(world, new URL(url), {
+        ...{ timeoutMs: 5_000, proxy: other, secure: async (plain) => plain },
+        dial: (host, port) => world.network.connectTcp({ host, port, timeoutMs: 5_000 }),
+      });
+      stream.write(Buffer.from('GET / HTTP/1.1\r\n\r\n'));
+      await new Promise((data) => stream.listen({ data }));
+    };
+    await simulation.settle(Promise.allSettled([request(first)]));
+    for (const url of ['https://s3.test/', 'http://s3.test/']) {
+      await expect(simulation.settle(request(url))).rejects.toThrow('check the login');
+    }
+    expect(logins).toBe(1);
+    await simulation.settle(request('http://s3.test/', new URL(`http://vault:own@${PROXY}:3128`)));
+    expect(logins).toBe(2);
+  },
+);

@@ -32,11 +32,12 @@ test('a tunnel is dialed again whenever it is not up, and none is left open and 
       },
       ...['dial.failed', 'connection.failed'].map((type) => ({ type, failure })),
       ...['tunnel.silent', 'tunnel.closed'].flatMap(ofTunnel),
+      { type: 'tunnel.closed', tunnel: 1, failure, idleMs: 30_000 },
       { type: 'tunnel.heard', tunnel: 1 },
       { type: 'line.returned' },
       { type: 'shutdown' },
     ],
-    key: ({ endpoint, tunnel }) => [endpoint.takesTunnels, tunnel],
+    key: ({ endpoint, tunnel, restMs }) => [endpoint.takesTunnels, tunnel, restMs],
     invariant: ({ snapshot, event, before, effects }) => {
       if (event.type === 'shutdown') return;
       const [was, is] = [before.context.tunnel, snapshot.context.tunnel];
@@ -45,7 +46,14 @@ test('a tunnel is dialed again whenever it is not up, and none is left open and 
       if (isLoss && tunnel === was) expect(snapshot.matches('down')).toBe(true);
       if (isLoss && tunnel !== was) expect(snapshot.value).toEqual(before.value);
       expect(snapshot.context.status.isUp).toBe(snapshot.matches('up'));
+      if ('idleMs' in event && tunnel === was && before.matches('up')) {
+        expect(snapshot.context.restMs).toBe(25_500);
+      }
       if (event.type !== 'dial.succeeded') return;
+      if (is !== was && is !== undefined) {
+        const params = { tunnel: is, restMs: before.context.restMs };
+        expect(effects).toContainEqual(expect.objectContaining({ type: 'limitRest', params }));
+      }
       const closed = effects.filter(({ type }) => type === 'close').map(({ params }) => params);
       const spare = [was, tunnel].filter((one) => one !== undefined && one !== is);
       expect(closed).toMatchObject(spare.map((one) => ({ tunnel: one })));

@@ -7,15 +7,17 @@ import { modelTest } from '../../support/model-test.ts';
 
 const EVENTS: readonly LifeEvent[] = [
   { type: 'connection.proven' },
-  { type: 'connection.silent' },
+  { type: 'connection.silent', slackMs: 0 },
+  { type: 'connection.silent', slackMs: 16_000 },
   { type: 'connection.heard' },
   { type: 'connection.closed', unanswered: 0 },
   { type: 'connection.closed', unanswered: 2 },
   { type: 'use.counted', calls: 1, open: 0 },
   { type: 'use.counted', calls: 1, open: 1 },
   { type: 'use.counted', calls: 100, open: 0 },
-  { type: 'recall.ended', isUnreachable: false },
-  { type: 'recall.ended', isUnreachable: true },
+  { type: 'recall.ended', isUnreachable: false, hasOtherWay: true },
+  { type: 'recall.ended', isUnreachable: true, hasOtherWay: true },
+  { type: 'recall.ended', isUnreachable: true, hasOtherWay: false },
   { type: 'retire', reason: 'a root was withdrawn' },
   { type: 'close', reason: 'the sidecar stops' },
 ];
@@ -39,6 +41,7 @@ test('a shared connection is retired for good, and recalls its calls in doubt', 
       if (seen.type === 'connection.closed' && seen.unanswered > 0 && before.matches('connected')) {
         expect(done).toEqual(expect.arrayContaining(['recall']));
       }
+      if (seen.type === 'recall.ended' && !seen.hasOtherWay) expect(done).not.toContain('abandon');
       // Only its own end, or that of the sidecar, may end the calls that are open.
       if (seen.type === 'retire' || (seen.type === 'use.counted' && seen.open > 0)) {
         expect(isOver).toBe(false);

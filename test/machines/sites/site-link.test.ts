@@ -223,6 +223,9 @@ describe('the link at a site', () => {
     actor.send({ type: 'link.heard' });
     expect(shown()).toBe('online');
     actor.send({ type: 'link.silent' });
+    await clock.advance(1000);
+    expect(shown()).toBe('online');
+    await clock.advance(4000);
     expect([shown(), effects.includes('close 1')]).toEqual(['offline', false]);
   });
 });

@@ -43,5 +43,7 @@ test('silent dials give up their places, and those that wait too long are refuse
   }
   await settle();
   expect(begun).toHaveLength(served);
-  expect(refusals).toEqual(Array(2).fill('too many new connections: it has waited 30 s'));
+  expect(refusals).toEqual(
+    Array(2).fill('limit: 128 new connections at a time, and it has waited 30 s'),
+  );
 });

@@ -48,7 +48,7 @@ const echo = (stream: ByteStream): void =>
   stream.listen({ data: (chunk) => stream.write(chunk), end: () => stream.end() });
 
 /** The sidecars of `web` and `api`, on two hosts, with an agent that allows all callers but `thief`. */
-async function sidecars(authorizationMs = 0) {
+async function sidecars(authorizationMs = 0, isEarly = false) {
   const simulation = createSimulation({ seed: 1 });
   const seen = { handshakes: 0, authorizations: 0 };
   const start = (name: string, address: string) => {
@@ -73,8 +73,10 @@ async function sidecars(authorizationMs = 0) {
       world: { ...world, network },
       log: silentLog,
       cores: { count: 1, changed: () => {} },
-      windows: createWindowBudget(),
+      // That of a small host, which has no places beyond the shares of its peers.
+      windows: createWindowBudget(256 * 2 ** 20),
       id: name,
+      isEarly,
       needsEnvoy: () => {},
       startLife: createLifeStarter(() => parent, silentLog),
       startPauses: createPausesStarter(() => parent),
@@ -122,6 +124,18 @@ async function sidecars(authorizationMs = 0) {
   };
   return { simulation, seen, web, api, open, isEchoed, call };
 }
+
+test('an early call waits for its way, and one without a way fails in the end', async () => {
+  const callAfterCutOf = async (cutMs: number, isEarly: boolean): Promise<boolean> => {
+    const { simulation, web, call } = await sidecars(0, isEarly);
+    simulation.network.partition('web', 'api');
+    web.world.clock.setTimeout(() => simulation.network.heal(), cutMs);
+    return call();
+  };
+  expect(await callAfterCutOf(15 * SECOND_MS, true)).toBe(true);
+  expect(await callAfterCutOf(15 * SECOND_MS, false)).toBe(false);
+  expect(await callAfterCutOf(50 * SECOND_MS, true)).toBe(false);
+});
 
 test('calls share one handshake, count singly, and leave no connection after an idle hour', async () => {
   const { simulation, seen, web, api, call } = await sidecars();

@@ -254,11 +254,11 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
       }
     }
 
-    // A call on a line that has died unnoticed fails within seconds, and the next one at once.
+    // A call on a line that has died unnoticed has no other way, and waits for its 5 s. The next one fails at once.
     await simulation.run(5 * SECOND_MS);
     network.partition('shop-1', 'hub-1');
     await simulation.run(5 * SECOND_MS);
-    for (const limitMs of [4 * SECOND_MS, SECOND_MS]) {
+    for (const limitMs of [5.5 * SECOND_MS, SECOND_MS]) {
       const beganMs = simulation.nowMs;
       expect(await scene.call(shop.host, 9000)).toBe('');
       expect(simulation.nowMs - beganMs).toBeLessThan(limitMs);

@@ -27,7 +27,7 @@ export const PRODUCED_IN: KindsBy = {
   'federation/members/records.test.ts': 'expelled.secrets',
   'federation/overview/hidden-faults.test.ts': `
     release.behind report.partial service.failing service.maintenance`,
-  'federation/overview/parts.test.ts': 'release.too-old',
+  'federation/overview/parts.test.ts': 'calls.limited release.too-old',
   'federation/problems/finders.test.ts': `
     gateway.none gossip.not-joined route.unknown-datacenter
     agreement.removed call.failed calls.unchecked certificate.expiring clock.differs

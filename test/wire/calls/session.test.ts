@@ -57,11 +57,42 @@ test('an open but silent call costs no byte, also after a transfer', async () =>
   call.write(new Uint8Array(8_000_000));
   await clock.advance(1);
   opened[0]?.listen({ data: () => {} });
-  await clock.advance(10 * SECOND_MS);
+  // The end that has sent the last frame makes sure with one ping that it has arrived.
+  await clock.advance(40 * SECOND_MS);
   const before = ends.map(({ written }) => written);
   expect(before[0]).toBeGreaterThan(8_000_000);
   await clock.advance(HOUR_MS);
   expect(ends.map(({ written }) => written)).toEqual(before);
+});
+
+test.each(['dialer', 'acceptor'] as const)(
+  'the %s ends an idle call a minute after another has sent into a dead line',
+  async (side) => {
+    const { clock, ends, dialer, opened, errors } = sessions();
+    const calls = [dialer.open(), dialer.open()] as TunnelStream[];
+    await clock.advance(HOUR_MS);
+    const [idle, busy] = side === 'dialer' ? calls : opened;
+    const closings: unknown[] = [];
+    idle?.listen({ data: () => {}, closed: (error) => closings.push(error?.message) });
+    ends[side === 'dialer' ? 1 : 0].pause();
+    busy?.write(new Uint8Array(1));
+    await clock.advance(59 * SECOND_MS);
+    expect(errors).toEqual([]);
+    await clock.advance(2 * SECOND_MS);
+    expect(closings).toEqual(['the other sidecar has not answered for a minute']);
+  },
+);
+
+test('a call is offered no more than its window, and what it holds counts in the budget', async () => {
+  const { clock, windows, dialer } = sessions();
+  const [call, before] = [dialer.open() as TunnelStream, windows.writeBytes];
+  expect(call.room).toBe(256 * 1024);
+  call.write(new Uint8Array(1024 * 1024));
+  await clock.advance(SECOND_MS);
+  expect(call.room).toBeLessThanOrEqual(0);
+  expect(windows.writeBytes).toBeLessThan(before);
+  call.reset();
+  expect(windows.writeBytes).toBe(before);
 });
 
 test.each([

@@ -255,3 +255,24 @@ test('a long transfer copies most bytes only twice, and uses its memory again', 
   expect(sum(set.mock.calls.map(([from]) => from.length)) / bytes).toBeLessThan(2.2);
   expect(sum(allocate.mock.calls.map(([size]) => size)) / bytes).toBeLessThan(0.6);
 });
+
+test.each(SIDES)(
+  'a break of the %s follows its last bytes, also across an outage',
+  async (side) => {
+    const tunnel = new Tunnel();
+    const pair = await tunnel.open();
+    pair[side]?.write(600_000);
+    pair[side]?.stream.resetAfterWrites?.();
+    await tunnel.deliver(side, 100_000);
+    await tunnel.cut();
+    await tunnel.settle();
+    expect(pair[otherOf(side)]).toMatchObject({ received: 600_000, isClosed: true });
+
+    const short = await tunnel.open();
+    short[side]?.write(1_000);
+    short[side]?.stream.resetAfterWrites?.();
+    await tunnel.cut();
+    await tunnel.settle();
+    expect(short[otherOf(side)]).toMatchObject({ received: 1_000, isClosed: true });
+  },
+);

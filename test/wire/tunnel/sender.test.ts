@@ -38,7 +38,7 @@ function transfer(line: Line) {
     if (ping === undefined) throw new Error(`the transfer stands still after ${nowMs} ms`);
     nowMs = Math.max(nowMs, ping.dueAtMs);
     if (nowMs > 10_000) timesMs.push(nowMs - ping.sentAtMs);
-    sender.pinged(FLAG.ack);
+    sender.pinged(FLAG.ack, 0);
   }
   return { bytesPerMs: bytes / nowMs, timesMs };
 }

@@ -12,13 +12,16 @@ const HEARTBEAT_MS = 25 * SECOND_MS;
 /** Two sessions with one open stream, after they have come to rest. */
 async function restingPair() {
   const clock = new ManualClock();
-  const line = { writes: 0, isCut: false };
+  const line = { writes: 0, isCut: false, queueMs: 0 };
   const accepted: ByteStream[] = [];
   const [dialer, acceptor] = streamPair().map((connection, at) => {
     const write = connection.write.bind(connection);
     connection.write = (chunk) => {
       line.writes += 1;
-      return line.isCut || write(chunk);
+      if (line.isCut || at === 1 || line.queueMs === 0) return line.isCut || write(chunk);
+      const copy = chunk.slice();
+      clock.setTimeout(() => write(copy), line.queueMs);
+      return true;
     };
     const ignore = () => {};
     const opened = (stream: ByteStream): void => {
@@ -59,6 +62,24 @@ test.each(['a write', 'a probe'])('%s finds a dead line within three seconds', a
   line.isCut = true;
   if (cause === 'a write') stream.write(Buffer.from('query'));
   else dialer.probe();
+  await clock.advance(3 * SECOND_MS);
+  expect(dialer.isSilent).toBe(true);
+});
+
+test('behind a full queue a session is not silent, and is watched as closely afterwards', async () => {
+  const { clock, line, dialer, acceptor, stream } = await restingPair();
+  line.queueMs = 4 * SECOND_MS;
+  await clock.advance(3 * HEARTBEAT_MS);
+  for (let second = 0; second < 90; second += 1) {
+    if (second % 10 === 0) stream.write(Buffer.from('query'));
+    await clock.advance(SECOND_MS);
+    expect([second, dialer.isSilent, acceptor.isSilent]).toEqual([second, false, false]);
+  }
+  await clock.advance(10 * SECOND_MS);
+  line.queueMs = 0;
+  await clock.advance(5 * HEARTBEAT_MS);
+  line.isCut = true;
+  dialer.probe();
   await clock.advance(3 * SECOND_MS);
   expect(dialer.isSilent).toBe(true);
 });

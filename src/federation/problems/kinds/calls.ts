@@ -310,6 +310,22 @@ export const CALL_PROBLEMS = {
       `${callOf(one)}: ${one.why === 'intention' ? 'no intention there allows it' : 'its protocol there is not tcp, which sites need'}.`,
     remedy: ({ place }) => advice`${mobius('status')} in ${place} shows the remedy.`,
   }),
+  'calls.limited': problem({
+    health: 'warning',
+    traits: ['of-workloads'],
+    means:
+      'a sidecar or a gateway has refused calls in the last five minutes, because it was at a limit',
+    /** `service` is that of the sidecar, and empty for a gateway. */
+    fields: { datacenter: 'name', service: 'service?', limit: 'text' },
+    heeds: 'nothing',
+    follows: [],
+    cause: ({ datacenter, service, limit }) =>
+      sentence(
+        `${service === '' ? 'A gateway' : `A sidecar of ${service}`} in ${datacenter} has refused calls at its limit: ${limit}`,
+      ),
+    remedy: () =>
+      advice`Let the callers keep fewer connections open, or spread them over more instances and gateways.`,
+  }),
   'calls.protocol': problem({
     ...OF_CALL,
     means: 'a service is exported through the link of a site, and has a protocol other than `tcp`',

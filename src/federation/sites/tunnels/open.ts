@@ -61,12 +61,20 @@ export class OpenSiteTunnels {
   readonly #clock: Clock;
   readonly #datacenter: string;
   readonly #streams: ResumableStreams;
+  /** Called with the limit that has refused a connection. */
+  readonly #limited: (limit: string) => void;
   readonly #accounts = new Map<string, Account>();
   readonly #kept = new WeakMap<TunnelSession, Kept>();
   /** At a site: the latest tunnel to each address of the hub. */
   readonly #lastDialed = new Map<string, Tunnel>();
 
-  constructor(world: Pick<World, 'clock' | 'random'>, datacenter: string, windows: WindowBudget) {
+  constructor(
+    world: Pick<World, 'clock' | 'random'>,
+    datacenter: string,
+    windows: WindowBudget,
+    limited: (limit: string) => void,
+  ) {
+    this.#limited = limited;
     this.#clock = world.clock;
     this.#datacenter = datacenter;
     const limits = { ...LINK_RESUMPTION, accountOf: datacenterOf };
@@ -146,7 +154,9 @@ export class OpenSiteTunnels {
   open(tunnel: Tunnel, visited: Visited): ByteStream | Error {
     const path = [...visited, tunnel.own.id];
     if (this.kindOf(tunnel) === 'sibling') return tunnel.session.open(path);
-    return this.#streams.open(processOf(tunnel), tunnel.session, path);
+    const stream = this.#streams.open(processOf(tunnel), tunnel.session, path);
+    if (stream instanceof Error && !tunnel.session.isOver) this.#noteFull(tunnel.datacenter);
+    return stream;
   }
 
   /** Takes a stream within the limits of its sender. `opened` is called only for a new connection. */
@@ -224,10 +234,18 @@ export class OpenSiteTunnels {
   #hasRoom(place: string): boolean {
     const account = this.#accountOf(place);
     const { bucket } = takeToken(account.newStreams, NEW_STREAMS, this.#clock.monotonic());
-    if (bucket.tokens < 0) return false;
+    if (bucket.tokens < 0) {
+      this.#limited(`${NEW_STREAMS.rate} new connections a second from ${place}`);
+      return false;
+    }
     account.newStreams = bucket;
     const count = account.tunnels.reduce((sum, one) => sum + one.tunnel.session.streamCount, 0);
+    if (count > LINK_LIMITS.streams) this.#noteFull(place);
     return count <= LINK_LIMITS.streams;
+  }
+
+  #noteFull(place: string): void {
+    this.#limited(`${LINK_LIMITS.streams} connections with ${place}`);
   }
 
   #tunnelsTo(place: string): readonly Kept[] {

@@ -67,6 +67,10 @@ export class SharedCall implements ByteStream {
     return this.#stream?.bufferedBytes ?? 0;
   }
 
+  get room(): number | undefined {
+    return this.#stream === undefined ? 0 : this.#stream.room;
+  }
+
   /** This process is overloaded, and the call is among its heavy ones. */
   noteOverload(): void {
     if (this.#carrier instanceof DialedConnection) this.#carrier.noteOverload();

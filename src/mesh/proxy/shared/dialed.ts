@@ -11,8 +11,8 @@ import type { Intake, Life, SharingDeps } from './life.ts';
 
 /** As long as the head start of a dial. */
 const SILENT_MIN_MS = 1_000;
-/** TCP's keepalive pauses while bytes are unacknowledged. So a ping follows if those of an open call get no reply for so long. */
-const UNHEARD_MS = 30_000;
+/** After so long without an answer, the delay of the last one says nothing of the line. */
+const RECENT_MS = 120_000;
 /** Below this round trip, a ping ahead of a call costs less than a handshake did. */
 const NEAR_MS = 20;
 
@@ -28,6 +28,8 @@ export interface DialedOwner {
   crowded(): void;
   /** Finds or dials another connection to the same process. Resolves with the error of a failed dial. */
   findSibling(): Promise<DialedConnection | Error | undefined>;
+  /** Whether a caller that repeats its call could get to another instance. */
+  hasOtherWay(): boolean;
   ended(): void;
 }
 
@@ -55,7 +57,7 @@ export class DialedConnection {
   readonly #life: Life;
   readonly #unanswered = new Map<
     number,
-    { stream: TunnelStream; decide(verdict: Verdict): void }
+    { stream: TunnelStream; atMs: number; decide(verdict: Verdict): void }
   >();
   /** Those who wait for the answer to a `recall`, by the number of the connection that it names. */
   readonly #recalls = new Map<number, (last: number | undefined) => void>();
@@ -69,9 +71,8 @@ export class DialedConnection {
   #timed: { readonly id: number; readonly atMs: number } | undefined;
   #roundTripMs: number;
   #timer: TimerId | undefined;
-  /** Whether this end has sent a frame since it has last heard the other. */
-  #isUnheard = false;
-  #unheardTimer: TimerId | undefined;
+  /** Ends when a silent connection is heard again, or is given up. */
+  #doubt: { readonly done: Promise<void>; end(): void } | undefined;
   #isSilent = false;
   #isRecalling = false;
   #error: Error | undefined;
@@ -94,10 +95,7 @@ export class DialedConnection {
       listener: {
         message: (message) => this.#take(message),
         answered: (id, answer) => this.#answered(id, answer),
-        sending: () => {
-          this.#isUnheard = true;
-          if (this.#unheardTimer === undefined) this.#checkUnheardIn(UNHEARD_MS);
-        },
+        probe: () => void this.probe(),
         heard: () => this.#heard(),
         closed: (error) => this.#closed(error),
       },
@@ -144,6 +142,17 @@ export class DialedConnection {
     return this.#nowMs - this.#session.heardAtMs;
   }
 
+  /** How much longer than usual an answer may take, because the line is full. */
+  get slackMs(): number {
+    const quietMs = (this.#owedSinceMs ?? this.#nowMs) - this.#session.heardAtMs;
+    return quietMs < RECENT_MS ? this.#session.slackMs : 0;
+  }
+
+  /** While it is silent and not given up: resolves when it is heard again, or is given up. */
+  get doubt(): Promise<void> | undefined {
+    return this.#doubt?.done;
+  }
+
   /** The probe that is under way, if there is one. */
   get probing(): Promise<void> | undefined {
     return this.#probe?.done;
@@ -171,7 +180,7 @@ export class DialedConnection {
   open(decide: (verdict: Verdict) => void): TunnelStream | undefined {
     const stream = this.#isSilent ? undefined : this.#session.open();
     if (stream === undefined) return undefined;
-    this.#unanswered.set(stream.id, { stream, decide });
+    this.#unanswered.set(stream.id, { stream, decide, atMs: this.#nowMs });
     if (this.#owedSinceMs === undefined) this.#timed = { id: stream.id, atMs: this.#nowMs };
     this.#expectAnswer();
     return stream;
@@ -220,6 +229,8 @@ export class DialedConnection {
   }
 
   #answered(id: number, answer: Answer): void {
+    const atMs = id > this.#confirmedId ? this.#unanswered.get(id)?.atMs : undefined;
+    if (atMs !== undefined) this.#session.noteRoundTrip(this.#nowMs - atMs - ANSWER_DELAY_MS);
     this.#confirmedId = Math.max(this.#confirmedId, id);
     if (id === this.#timed?.id) {
       // The other end may have held its answer back, so the time only bounds the round trip.
@@ -248,6 +259,7 @@ export class DialedConnection {
   }
 
   #abandon(): void {
+    this.#endDoubt();
     const error =
       this.#dialError ??
       this.#error ??
@@ -269,7 +281,8 @@ export class DialedConnection {
     }
     this.#isRecalling = false;
     this.#dialError = sibling instanceof Error ? sibling : undefined;
-    this.#life.tell({ type: 'recall.ended', isUnreachable: sibling instanceof Error });
+    const [isUnreachable, hasOtherWay] = [sibling instanceof Error, this.#owner.hasOtherWay()];
+    this.#life.tell({ type: 'recall.ended', isUnreachable, hasOtherWay });
   }
 
   #askLast(connection: number): Promise<number | undefined> {
@@ -286,9 +299,8 @@ export class DialedConnection {
 
   #closed(error: Error): void {
     this.#error = error;
-    for (const timer of [this.#timer, this.#unheardTimer]) {
-      if (timer !== undefined) this.#deps.world.clock.clearTimeout(timer);
-    }
+    if (this.#timer !== undefined) this.#deps.world.clock.clearTimeout(this.#timer);
+    this.#endDoubt();
     for (const answer of [...this.#recalls.values()]) answer(undefined);
     this.#life.tell({ type: 'connection.closed', unanswered: this.#unanswered.size });
     this.#endWaits();
@@ -297,7 +309,6 @@ export class DialedConnection {
   // The methods below notice when the other end has stopped answering.
 
   #heard(): void {
-    this.#isUnheard = false;
     if (this.#probe !== undefined && !this.#session.awaitsPong) this.#endProbe();
     const isOwed = this.#confirmedId < this.#session.lastId || this.#probe || !this.hello;
     if (!isOwed) this.#owedSinceMs = undefined;
@@ -305,16 +316,8 @@ export class DialedConnection {
     this.#isSilent = false;
     this.#dialError = undefined;
     this.#life.tell({ type: 'connection.heard' });
+    this.#endDoubt();
     if (isOwed) this.#expectAnswer();
-  }
-
-  #checkUnheardIn(ms: number): void {
-    this.#unheardTimer = this.#deps.world.clock.setTimeout(() => {
-      this.#unheardTimer = undefined;
-      if (!this.#isUnheard || this.#session.streamCount === 0) return;
-      if (this.quietMs < UNHEARD_MS) this.#checkUnheardIn(Math.ceil(UNHEARD_MS - this.quietMs));
-      else void this.probe();
-    }, ms);
   }
 
   #expectAnswer(): void {
@@ -325,7 +328,8 @@ export class DialedConnection {
   #checkSilence(): void {
     this.#timer = undefined;
     if (this.#owedSinceMs === undefined || this.#isSilent) return;
-    const limitMs = Math.max(SILENT_MIN_MS, 2 * (this.#roundTripMs + ANSWER_DELAY_MS));
+    const { slackMs } = this;
+    const limitMs = Math.max(SILENT_MIN_MS + slackMs, 2 * (this.#roundTripMs + ANSWER_DELAY_MS));
     const leftMs = Math.max(this.#owedSinceMs, this.#session.heardAtMs) + limitMs - this.#nowMs;
     if (leftMs > 0) {
       this.#timer = this.#deps.world.clock.setTimeout(
@@ -336,8 +340,18 @@ export class DialedConnection {
     }
     this.#isSilent = true;
     this.#timed = undefined;
-    this.#life.tell({ type: 'connection.silent' });
+    let end = (): void => {};
+    const done = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    this.#doubt = { done, end };
+    this.#life.tell({ type: 'connection.silent', slackMs });
     this.#endWaits();
+  }
+
+  #endDoubt(): void {
+    this.#doubt?.end();
+    this.#doubt = undefined;
   }
 
   #endWaits(): void {

@@ -15,15 +15,19 @@ export interface LifeInput {
 export type LifeEvent =
   /** The dialer has got the greeting, or the acceptor has allowed a first call. */
   | { readonly type: 'connection.proven' }
-  /** An opening or a ping is overdue, and nothing else has arrived either. */
-  | { readonly type: 'connection.silent' }
+  /** An opening or a ping is overdue, and nothing else has arrived either. `slackMs` is the extra time that a full line deserves. */
+  | { readonly type: 'connection.silent'; readonly slackMs: number }
   | { readonly type: 'connection.heard' }
   /** `unanswered` counts the calls of which the dialer does not know whether they have arrived. */
   | { readonly type: 'connection.closed'; readonly unanswered: number }
   /** `calls` counts all since the handshake, and `open` those that have not ended. */
   | { readonly type: 'use.counted'; readonly calls: number; readonly open: number }
-  /** `isUnreachable`: the dial for the recall has failed, as that of a new call would. */
-  | { readonly type: 'recall.ended'; readonly isUnreachable: boolean }
+  /** `isUnreachable`: the dial for the recall has failed, as that of a new call would. `hasOtherWay`: a repeated call could get elsewhere. */
+  | {
+      readonly type: 'recall.ended';
+      readonly isUnreachable: boolean;
+      readonly hasOtherWay: boolean;
+    }
   | { readonly type: 'retire'; readonly reason: string }
   | { readonly type: 'close'; readonly reason: string };
 

@@ -45,6 +45,8 @@ export interface Dialing {
   readonly hops: readonly Hop[];
   /** Whether the resolver names another target for the case that this one fails. */
   readonly hasFailover: boolean;
+  /** Whether a failed call would go on to another datacenter of its upstream. */
+  readonly hasFartherPlace: boolean;
   /** The time limit of a dial. */
   readonly timeoutMs: number;
   /** Dials with an offer of these protocols. Never rejects. */
@@ -97,10 +99,26 @@ export class ConnectionPool {
 
   /** The connection for one call, or the errors of its dial. */
   async obtain(wanted: Dialing): Promise<Carrier | Error[]> {
+    const outcome = await this.#find(wanted);
+    if (!Array.isArray(outcome) || this.hasOtherWay(wanted)) return outcome;
+    // A line that has suddenly become slow looks like a dead one, until its first answer arrives.
+    await Promise.all([...this.members].map(({ connection }) => connection.doubt));
+    return this.#usable()[0]?.connection ?? outcome;
+  }
+
+  /** Whether a call that fails on this line could succeed elsewhere. */
+  hasOtherWay({ hasFailover, hasFartherPlace }: Dialing): boolean {
+    const hasInstances = [...this.members].some(
+      ({ connection }) => (connection.counts?.count ?? 1) > 1,
+    );
+    return hasFailover || hasFartherPlace || hasInstances || !this.#deps.isBehindGateways;
+  }
+
+  async #find(wanted: Dialing): Promise<Carrier | Error[]> {
     const arrivedAtMs = this.#nowMs;
     let dialing = wanted;
     for (;;) {
-      if (!this.#deps.pauses.view.shares) return dialOwn(dialing);
+      if (!this.#deps.pauses.view.shares) return dialOwn(this.#withSlack(dialing));
       const member = this.#choose();
       if (member !== undefined) {
         const { connection, hop } = member;
@@ -180,12 +198,21 @@ export class ConnectionPool {
     return this.#deps.clock.monotonic();
   }
 
+  /** On a full line a dial takes longer, and a call without a failover waits for it. */
+  #withSlack(dialing: Dialing): Dialing {
+    const slackMs = Math.max(0, ...[...this.members].map(({ connection }) => connection.slackMs));
+    if (slackMs === 0 || dialing.hasFailover) return dialing;
+    return { ...dialing, timeoutMs: dialing.timeoutMs + slackMs * dialing.hops.length };
+  }
+
   #usable(): Member[] {
     return [...this.members].filter(takesCalls);
   }
 
   /** Whether a new connection may find a better path. */
   #isToReplace(connection: DialedConnection): boolean {
+    // A full line would delay the call for its handshake, and says nothing of the path.
+    if (connection.slackMs > 0) return false;
     this.#observeRoundTrips();
     return connection.intake === 'aged' || this.#detours.isDue(connection, this.#nowMs);
   }
@@ -292,7 +319,7 @@ export class ConnectionPool {
       this.#flights.delete(flight);
       flight.over.abort(ENDED);
     };
-    const won = await dialing.race(dialing, [alpn]);
+    const won = await dialing.race(this.#withSlack(dialing), [alpn]);
     const isShared = !Array.isArray(won) && won.stream.tls?.alpn === alpn;
     const outcome = Array.isArray(won)
       ? won

@@ -93,6 +93,7 @@ export class ConnectionPools {
         recounted: () => pool.noteRecounted(connection),
         crowded: () => pool.noteCrowded(),
         findSibling: () => pool.findSibling(member, route.dialing),
+        hasOtherWay: () => pool.hasOtherWay(route.dialing),
         ended: () => {
           pool.members.delete(member);
           this.#dialedWith.delete(connection);

@@ -4,7 +4,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { READ_BYTES } from './buffers.ts';
+import { READ_BYTES, readLimit } from './buffers.ts';
 import { bindings, type Handle, handleOf } from './handles.ts';
 
 /** The largest TLS record. A shorter read that comes alone is passed on at once. */
@@ -28,7 +28,7 @@ function flush(): void {
 }
 
 function gather(deliver: Deliver, bytes: number): void {
-  if (owner !== deliver || length + bytes > GATHERED.length) flush();
+  if (owner !== deliver || length + bytes > readLimit()) flush();
   GATHERED.set(READ.subarray(0, bytes), length);
   owner = deliver;
   length += bytes;
@@ -57,10 +57,11 @@ export class GatheredReads {
     handle.onread = () => {
       const bytes = bindings().readBytes();
       if (bytes > 0) gather(deliver, bytes);
-      if (bytes >= 0) return;
+      if (bytes >= 0) return undefined;
       this.#isOver = true;
       flush();
       ofSocket.call(handle);
+      return undefined;
     };
   }
 

@@ -11,13 +11,13 @@ import type { SystemError } from '../../world.ts';
 /** Methods return 0, or a negative error number. */
 export interface Handle {
   readonly fd: number;
-  /** Called with the handle as `this`; `Bindings.readBytes` has the result. */
-  onread: (this: Handle) => void;
+  /** Called with the handle as `this`; `Bindings.readBytes` has the result. It may return the next buffer. */
+  onread: (this: Handle) => Uint8Array | undefined;
   onconnection: (status: number, accepted: Handle | undefined) => void;
   /** Where a socket notes that it has started to read. */
   reading?: boolean;
   /** Ours: what `onread` passes the result to. */
-  reader: { received(bytesOrStatus: number): void };
+  reader: { received(bytesOrStatus: number): Uint8Array | undefined };
   /** All reads go into this buffer. The handle does not keep it alive. */
   useUserBuffer(buffer: Uint8Array): void;
   readStart(): number;
@@ -37,6 +37,17 @@ export interface Handle {
   setKeepAlive(enabled: boolean, idleSeconds: number, everySeconds: number, probes: number): number;
   getsockname(into: object): number;
   getpeername(into: object): number;
+}
+
+/**
+ * Node's default is ten probes a second apart, so an idle connection could end in an outage of 10 s.
+ * These last longer than the 40 s for which a connection waits for its tunnel. With the 15 s before
+ * the first, which are Go's default, they find a dead connection within a minute.
+ */
+export const KEEP_ALIVE = { idleMs: 15_000, probeSeconds: 5, probes: 9 } as const;
+
+export function keepAlive(handle: Handle, idleMs: number = KEEP_ALIVE.idleMs): void {
+  handle.setKeepAlive(true, idleMs / 1_000, KEEP_ALIVE.probeSeconds, KEEP_ALIVE.probes);
 }
 
 export interface Request {

@@ -5,16 +5,8 @@ import { type Attempt, sourceFor } from '../../dial-name.ts';
 import { dialError, systemError } from '../../errors.ts';
 import type { ByteStream, ConnectOptions } from '../../world.ts';
 import { descriptors, noDescriptorError } from '../descriptors.ts';
-import { bindings, errorOf, type Handle, handleOf } from './handles.ts';
+import { bindings, errorOf, type Handle, handleOf, keepAlive } from './handles.ts';
 import { DirectStream } from './stream.ts';
-
-/**
- * Node's default is ten probes a second apart, so an idle connection could end in an outage of 10 s.
- * These last longer than the 40 s for which a connection waits for its tunnel. With the 15 s before
- * the first, they find a dead connection that two sidecars share within a minute.
- */
-const PROBE_SECONDS = 5;
-const PROBES = 9;
 
 /** Takes over the connections of a server that listens. */
 export function acceptDirectly(
@@ -78,5 +70,5 @@ function bindSource(handle: Handle, address: string | undefined, isV6: boolean):
 
 function setOptions(handle: Handle, keepAliveMs: number): void {
   handle.setNoDelay(true);
-  handle.setKeepAlive(true, keepAliveMs / 1_000, PROBE_SECONDS, PROBES);
+  keepAlive(handle, keepAliveMs);
 }

@@ -12,14 +12,19 @@ import type { ByteStream, Endpoint, StreamListener } from '../../world.ts';
 import { cameAfterEnd, errorBehindEnd, refusesWrites } from '../false-ends.ts';
 import { SendQueue } from '../send-queues.ts';
 import { closeWith } from '../system-calls.ts';
-import { READ_BUFFER } from './buffers.ts';
-import { bindings, errorOf, type Handle } from './handles.ts';
+import { countWaiting, READ_BUFFER, readBufferOf } from './buffers.ts';
+import { bindings, errorOf, type Handle, keepAlive } from './handles.ts';
 
 /** libuv's `UV_EOF`. */
 const END_OF_STREAM = -4095;
 
-function onread(this: Handle): void {
-  this.reader.received(bindings().readBytes());
+/** The size of the first read, and the least that a later one asks for. */
+const FIRST_READ_BYTES = 16 * 1024;
+/** A read that has filled its buffer lets the next one ask for so many times as much. */
+const READ_GROWTH = 8;
+
+function onread(this: Handle): Uint8Array | undefined {
+  return this.reader.received(bindings().readBytes());
 }
 
 /** `due`: requested or received, but the bytes before it are not through yet. */
@@ -31,6 +36,10 @@ export class DirectStream implements ByteStream {
   #listener: StreamListener | undefined;
   /** Bytes that were put back or arrived in a pause, in order of delivery. */
   #held: Uint8Array[] | undefined;
+  #target: Pick<ByteStream, 'room'> | undefined;
+  /** The buffer of the next read, and how much that would take if there were room. */
+  #buffer = readBufferOf(FIRST_READ_BYTES);
+  #wantedBytes = FIRST_READ_BYTES;
   #lends = false;
   #paused = false;
   #reading = false;
@@ -54,7 +63,7 @@ export class DirectStream implements ByteStream {
     this.#fd = handle.fd;
     handle.reader = this;
     handle.onread = onread;
-    handle.useUserBuffer(READ_BUFFER);
+    handle.useUserBuffer(this.#buffer);
     this.#resetsIfKilled = closeWith(this.#fd, 'reset');
   }
 
@@ -82,6 +91,14 @@ export class DirectStream implements ByteStream {
 
   isPeerGone(): boolean {
     return this.#life === 'open' && this.#outgoing === 'open' && refusesWrites(this.#fd);
+  }
+
+  readFor(target: Pick<ByteStream, 'room'>): void {
+    this.#target = target;
+  }
+
+  probeSooner(): void {
+    if (this.#life === 'open') keepAlive(this.#handle);
   }
 
   /** From now on, a chunk is valid only during the call of `data`. */
@@ -201,8 +218,19 @@ export class DirectStream implements ByteStream {
     this.#resetsIfKilled = false;
   }
 
-  /** The result of a read. */
-  received(bytes: number): void {
+  /** Takes the result of a read. Returns the buffer for the next one, if that is another. */
+  received(bytes: number): Uint8Array | undefined {
+    this.#take(bytes);
+    if (bytes <= 0 || this.#life !== 'open') return undefined;
+    const before = this.#buffer;
+    // Only a transfer gets large reads, since the room may be gone when an idle stream reads again.
+    const leastBytes = bytes === before.length ? this.#wantedBytes : FIRST_READ_BYTES;
+    this.#wantedBytes = Math.max(leastBytes, READ_GROWTH * bytes);
+    this.#buffer = readBufferOf(Math.min(this.#wantedBytes, this.#target?.room ?? Infinity));
+    return this.#buffer === before ? undefined : this.#buffer;
+  }
+
+  #take(bytes: number): void {
     if (bytes > 0) {
       const chunk = this.#lends ? READ_BUFFER.subarray(0, bytes) : READ_BUFFER.slice(0, bytes);
       if (!this.#paused && this.#held === undefined) {
@@ -274,7 +302,7 @@ export class DirectStream implements ByteStream {
     const copy = borrowCopy(rest);
     const request = new (bindings().WriteRequest)();
     request.oncomplete = (status) => {
-      this.#pendingBytes -= copy.length;
+      this.#countPending(-copy.length);
       giveBack(copy);
       if (status < 0) this.#writeFailed(errorOf(status, this.#name()));
       else if (this.#pendingBytes === 0) this.#drained();
@@ -282,8 +310,13 @@ export class DirectStream implements ByteStream {
     const status = this.#handle.writeBuffer(request, copy);
     // After a part has been taken, `writeSync` tries the rest, and hides the first error. So this code proves nothing.
     if (status < 0) this.#broke(errorOf(status, this.#name()), false);
-    else if (bindings().isWritePending()) this.#pendingBytes += copy.length;
+    else if (bindings().isWritePending()) this.#countPending(copy.length);
     else giveBack(copy);
+  }
+
+  #countPending(delta: number): void {
+    this.#pendingBytes += delta;
+    countWaiting(delta);
   }
 
   #writeFailed(error: Error): void {
