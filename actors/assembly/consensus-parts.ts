@@ -14,6 +14,7 @@ import { Session, SessionRequest } from '../../src/model/kv/session.ts';
 import type { Dialer } from '../../src/rpc/dialer.ts';
 import { createSnapshotSpool, type SnapshotSpool } from '../../src/rpc/snapshot-spool.ts';
 import { roomOf } from '../../src/server/quota/limit.ts';
+import { recordingWithdrawals } from '../../src/server/withdrawals/grants/recording.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
 import { judgingBeforeLog } from '../../src/state/fsm/before-log.ts';
 import { COMMAND_TYPES } from '../../src/state/fsm/command-types.ts';
@@ -40,6 +41,8 @@ export interface ConsensusParts {
   readonly consensus: Consensus;
   /** Without the quota, which `quota` adds for callers and for replication. */
   readonly raftApply: RaftApply;
+  /** For a restore, whose deletions are no withdrawals. */
+  readonly restoringApply: RaftApply;
   readonly quota: QuotaParts;
   readonly lockDelays: LockDelays;
   readonly sessionTimers: SessionTimers;
@@ -73,10 +76,19 @@ export function consensusParts(base: Foundation, fsm: Fsm, dialer: Dialer): Cons
     isCurrent: () => base.views.readyForConsistentReads && consensus.holdsLease(),
     isBesideConsul: () => hasConsulServer(serverMembers(base.views.lan)),
   };
-  const raftApply = timedApply(
+  const restoringApply = timedApply(
     sparingOlderServers(base, judgingBeforeLog(judging, writingAs('server', untimed))),
     base.metrics,
     world.clock,
+  );
+  const raftApply = recordingWithdrawals(
+    {
+      ...{ store: fsm.store, clock: world.clock, datacenter: plan.datacenter },
+      isPrimary: () => base.role.isPrimary,
+      canRecord: () =>
+        olderServersViolation(serverMembers(base.views.lan), SYSTEM_METADATA) === null,
+    },
+    restoringApply,
   );
   const sessionTimers = new SessionTimers({
     clock: world.clock,
@@ -89,6 +101,7 @@ export function consensusParts(base: Foundation, fsm: Fsm, dialer: Dialer): Cons
     store: fsm.store,
     consensus,
     raftApply,
+    restoringApply,
     quota: quotaParts(base, { store: fsm.store, consensus, raftApply }),
     lockDelays,
     sessionTimers,

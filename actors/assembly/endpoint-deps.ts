@@ -67,6 +67,7 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
     inviting: invitingSetup(base),
     changeMembers: changeRequester(base.bus, 'rpc-endpoints', 'member-record'),
     changeCa: changeRequester(base.bus, 'rpc-endpoints', 'ca-record'),
+    endShare: (share) => changeRequester(base.bus, 'rpc-endpoints', 'share-record')('end', share),
     peering: base.plan.connect.peering
       ? { network: base.world.network, view: () => base.views.peerings }
       : undefined,

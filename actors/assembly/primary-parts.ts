@@ -109,7 +109,13 @@ export function primaryParts(
   };
   const withOwnersSuspended = ownersSuspender(base.bus.postFor('rpc-endpoints'));
   const changeCa = changeRequester(base.bus, 'rpc-endpoints', 'ca-record');
-  const restoring = restoreHooks({ ...common, lineage, withOwnersSuspended, changeCa });
+  const restoring = restoreHooks({
+    ...common,
+    raftApply: raft.restoringApply,
+    lineage,
+    withOwnersSuspended,
+    changeCa,
+  });
   return {
     owner: recordOwnerSpec('charter-record', charterChanges(common, succession, lineage)),
     barrierFor: (caller) => async () => {

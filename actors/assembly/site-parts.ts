@@ -8,6 +8,7 @@ import { intentionsDefault } from '../../src/model/intention/default.ts';
 import { serve } from '../../src/rpc/method.ts';
 import { SITE_REMOVE } from '../../src/rpc/methods/sites.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
+import { applyFor } from '../../src/server/history/authors.ts';
 import { tellOfSites } from '../../src/server/secrets/exchange.ts';
 import type { SecretsDeps } from '../../src/server/secrets/keeping.ts';
 import { removeSite } from '../../src/server/sites/membership.ts';
@@ -47,9 +48,13 @@ export function siteParts(
     ...secrets,
     changeSecrets: changeRequester(bus, 'rpc-endpoints', 'secrets-record'),
   };
-  const removal = serve(SITE_REMOVE, async (request, { signal }) => {
+  const removal = serve(SITE_REMOVE, async (request, origin) => {
+    const { signal } = origin;
     await secrets.barrier();
-    return removeSite({ ...asking, tell: (hub) => tellOfSites(asking, hub, signal) }, request);
+    const tell = (hub: string) => tellOfSites(asking, hub, signal);
+    const { endShare } = given;
+    const raftApply = applyFor(given, request, origin);
+    return removeSite({ ...asking, raftApply, endShare, tell }, request);
   });
   for (const method of guardedAll(given, [removal])) rpc.server.registry.add(method);
   const { store, raftApply, consensus, clock, random, datacenter } = given;

@@ -5,12 +5,13 @@ import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
 import type { StoredAcls } from '../agent/acls.ts';
 import { holderReviewDuty } from '../leader/holder-review.ts';
 import { ledgerExchangeDuty } from '../leader/ledger-exchange.ts';
+import { changeRequester } from '../server/record-owner.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
 
 /** Without ACLs anybody can get any certificate, so there is nothing to withdraw. */
 export function withdrawalDuties(
   base: Foundation,
-  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers'>,
+  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'connect'>,
   acls: StoredAcls | null,
   others: () => readonly string[],
 ): readonly ChildSpec[] {
@@ -21,6 +22,8 @@ export function withdrawalDuties(
     ledgerExchangeDuty({
       ...deps,
       others,
+      endShare: (share) =>
+        changeRequester(base.bus, 'ledger-exchange', 'share-record')('end', share),
       role: base.role,
       token: () => replicationToken(base),
       primaryCalls: base.managed !== undefined,

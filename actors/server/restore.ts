@@ -23,6 +23,7 @@ import { askHub, forgetSecrets } from '../../src/server/restoring/site.ts';
 import { keepRemovals, lostCopiesNotes } from '../../src/server/restoring/sites.ts';
 import { forgetUnfinished } from '../../src/server/restoring/succession.ts';
 import { keepExpulsions, type RestoreRisk } from '../../src/server/restoring/unconfirmed.ts';
+import { keepWithdrawals } from '../../src/server/restoring/withdrawals.ts';
 import type { World } from '../../src/world/world.ts';
 import { writeClients, writeRaft, writeSidecars } from './restored-directory.ts';
 
@@ -68,6 +69,7 @@ interface Materials {
   risk: RestoreRisk;
   probeNotes: readonly string[];
   removalNotes: readonly string[];
+  withdrawalNotes: readonly string[];
   /** Why the hub of a site could not confirm that it is lost. */
   hubDoubts: readonly string[];
   siteNotes: readonly string[];
@@ -211,16 +213,19 @@ class RestoreSteps {
   async dropServers(): Promise<void> {
     await forgetUnfinished(this.made('draft'));
     await deregisterServers(this.made('draft'));
+    await this.#keepWithdrawals(PLAIN_DATACENTER);
   }
 
   async forgetSecrets(): Promise<void> {
     const { datacenter } = this.made('order').place;
+    await this.#keepWithdrawals(datacenter);
     this.#made.siteNotes = await forgetSecrets(this.made('draft'), datacenter);
   }
 
   async update(): Promise<void> {
     await federated.updateState(this.#successor(), this.made('present'));
     this.#made.removalNotes ??= await this.#keepRemovals();
+    await this.#keepWithdrawals(this.made('order').place.datacenter);
   }
 
   async replaceServers(): Promise<void> {
@@ -244,6 +249,7 @@ class RestoreSteps {
       ...ofSidecars,
       ...(hasFleet(draft.store.view()) ? [APPLY_AGAIN] : []),
       ...(this.#made.removalNotes ?? []),
+      ...(this.#made.withdrawalNotes ?? []),
       ...lostCopiesNotes(draft, datacenter),
       ...(this.#made.siteNotes ?? []),
     ];
@@ -257,6 +263,16 @@ class RestoreSteps {
       this.made('present'),
     ];
     return keepRemovals(this.made('draft'), { found, order, answers, later: () => this.#later() });
+  }
+
+  async #keepWithdrawals(datacenter: string): Promise<void> {
+    const [answers, { state }] = [this.#made.present?.answers ?? [], await this.#later()];
+    this.#made.withdrawalNotes = await keepWithdrawals(
+      this.made('draft'),
+      datacenter,
+      answers,
+      state,
+    );
   }
 
   #later(): Promise<LaterSearch> {

@@ -63,4 +63,10 @@ export const RECORD_ROUTES = [
   { ...CA, from: 'charter-watch', why: 'prepares a root, since the primary wants to move here' },
   { ...CA, from: 'charter-record', why: 'the datacenter gains or loses the role of the primary' },
   { ...SHARES, from: 'key-sharing', why: 'makes a replicated prefix read-only, or writable again' },
+  { ...SHARES, from: 'ledger-exchange', why: 'ends a share whose end this datacenter has missed' },
+  {
+    ...SHARES,
+    from: 'federation-change',
+    why: 'ends a share whose end it has missed, before a takeover',
+  },
 ] as const satisfies readonly RouteShape[];

@@ -351,8 +351,8 @@ function apiOf(
       told({ method: 'GET', path: withQuery(path, common), ...(signal && { signal }) }, (request) =>
         client.stream(request, take),
       ),
-    upload: async (path, body) => {
-      const request = { method: 'PUT', path: withQuery(path, common) } as const;
+    upload: async (path, body, query) => {
+      const request = { method: 'PUT', path: withQuery(path, { ...common, ...query }) } as const;
       return (await told(request, (asked) => client.upload(asked, body))).body;
     },
   };

@@ -4,7 +4,13 @@ import type { RestoreChange, RestorePlan } from '../model/federation/restore-pla
 import { columns } from './columns.ts';
 import { section } from './federation-change/plan-text.ts';
 
-export function restorePlanText({ Datacenter, Changes, Kept, Warnings }: RestorePlan): string {
+export function restorePlanText({
+  Datacenter,
+  Changes,
+  Kept,
+  Withdrawn,
+  Warnings,
+}: RestorePlan): string {
   const rows = Changes.map(({ Kind, Returning, Changed, Lost }) =>
     [Kind, Returning, Changed, Lost].map(String),
   );
@@ -21,7 +27,13 @@ export function restorePlanText({ Datacenter, Changes, Kept, Warnings }: Restore
     section('Lose their later changes:', Changes.flatMap(named('Changed'))),
     section('Come back:', Changes.flatMap(named('Returning'))),
     section('Kept:', Kept),
+    withdrawnText(Withdrawn),
     section('Warnings:', Warnings),
     'Nothing was changed.\n',
   ].join('');
+}
+
+/** A server of release 1.1.0 withholds nothing, and sends no list. */
+export function withdrawnText(lines: readonly string[] = []): string {
+  return section('Withdrawn after the snapshot, and not brought back:', lines);
 }

@@ -46,7 +46,7 @@ const SUFFRAGE_NUMBERS = { voter: 0, nonvoter: 1, staging: 2 } as const;
 export interface SnapshotReply {
   readonly response: SnapshotResponse;
   /**
-   * For a save: the archive, which is created while it is read. A caller that does not read it must
+   * For a plan, or a restore that has withheld rights: JSON. For a save: the archive, which is created while it is read. A caller that does not read it must
    * call `return` on its iterator.
    */
   readonly archive: AsyncIterable<Uint8Array>;
@@ -73,17 +73,23 @@ export interface LocalSnapshots {
   readonly acls?: Pick<Guard, 'resolve'>;
   /**
    * Carries out a restore. `shared` has the snapshot's records that datacenters share, and `caller`
-   * is the secret of the request's token. Absent: the whole state is replaced.
+   * is the secret of the request's token. Absent: the whole state is replaced. Resolves with a line for
+   * each right of the snapshot that stays withdrawn.
    */
   readonly restoring?: (
     shared: StoreView,
     replaceAll: (edit?: StateEdit) => Promise<void>,
     caller: string,
-  ) => Promise<void>;
+    revive?: readonly string[],
+  ) => Promise<readonly string[]>;
   /** Throws if the servers have no room for a state of this size. Absent: they have. */
   readonly admit?: (size: StoreSize) => void;
   /** Says what a restore would change. Absent: that is not served. */
-  readonly planning?: (snapshot: StoreView, caller: string) => Promise<RestorePlan>;
+  readonly planning?: (
+    snapshot: StoreView,
+    caller: string,
+    revive?: readonly string[],
+  ) => Promise<RestorePlan>;
   /** Adds the operations that this server carries out to its history and its audit stream. */
   readonly recording?: Recording;
   /** Called when a restore is complete. */
@@ -196,12 +202,13 @@ async function answerHere(
       return save(local, clock);
     case SNAPSHOT_RESTORE: {
       if (request.AllowStale) throw new RpcError('stale not allowed for restore');
-      await restore(local, clock, archive, request.Token);
+      const Withdrawn = await restore(local, clock, archive, request);
       await local.restored?.();
-      return { response: responseAt(local, 0), archive: NO_ARCHIVE };
+      const answer = Withdrawn.length === 0 ? NO_ARCHIVE : streamOf(JSON.stringify({ Withdrawn }));
+      return { response: responseAt(local, 0), archive: answer };
     }
     case SNAPSHOT_PLAN:
-      return plan(local, clock, archive, request.Token);
+      return plan(local, clock, archive, request);
     default:
       throw new RpcError(`unrecognized snapshot op ${JSON.stringify(request.Op)}`);
   }
@@ -257,8 +264,8 @@ async function restore(
   { consensus, spool, restoring, admit }: LocalSnapshots,
   clock: Clock,
   archive: AsyncIterable<Uint8Array>,
-  caller: string,
-): Promise<void> {
+  { Token, Revive }: SnapshotRequest,
+): Promise<readonly string[]> {
   const state = await spool.create();
   try {
     const meta = await readArchive(archive, (piece) => state.append(piece));
@@ -279,7 +286,9 @@ async function restore(
         await edited.discard();
       }
     };
-    await (restoring === undefined ? replaceAll() : restoring(shared, replaceAll, caller));
+    if (restoring !== undefined) return await restoring(shared, replaceAll, Token, Revive);
+    await replaceAll();
+    return [];
   } finally {
     await state.discard();
   }
@@ -289,7 +298,7 @@ async function plan(
   local: LocalSnapshots,
   clock: Clock,
   archive: AsyncIterable<Uint8Array>,
-  caller: string,
+  { Token, Revive }: SnapshotRequest,
 ): Promise<SnapshotReply> {
   if (local.planning === undefined) throw new RpcError('this server cannot plan a restore');
   const state = await local.spool.create();
@@ -300,12 +309,13 @@ async function plan(
       local.admit,
     );
     store.publish(lastIndex);
-    const text = jsonOf(RestorePlan).text(await local.planning(store.view(), caller));
-    const answer = (async function* () {
-      yield Buffer.from(text);
-    })();
-    return { response: responseAt(local, 0), archive: answer };
+    const text = jsonOf(RestorePlan).text(await local.planning(store.view(), Token, Revive));
+    return { response: responseAt(local, 0), archive: streamOf(text) };
   } finally {
     await state.discard();
   }
+}
+
+async function* streamOf(text: string): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(text);
 }

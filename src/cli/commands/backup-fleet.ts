@@ -166,7 +166,7 @@ async function showRestore(api: AgentApi, flags: Flags, terminal: Terminal): Pro
     ? commandLine(mobius('start', { ...restore, datacenter: site, 'dial-out': true }))
     : null;
   const AfterTheft = [
-    ...(isMember ? [mobius('federation remove', {}, site)] : []),
+    ...(isMember ? [mobius('federation remove', { replace: true }, site)] : []),
     mobius('federation invite', { untrusted: true }, site),
     mobius('start', { join: blank('@INVITATION'), ...restore }),
   ].map((command) => commandLine(command));

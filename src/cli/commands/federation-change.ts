@@ -67,12 +67,16 @@ Prints its plan and asks. The datacenter may be alive or dead, but must not
 be the primary. All others then ignore its gossip and refuse its calls.
 
 It still knows the gossip key and all global tokens. The plan says how to end
-each secret. "mobius federation admit" lets it join again.`,
-        examples: ['north', '-yes -delete-tokens -replace-gossip-key north'],
+each secret. "mobius federation admit" lets it join again.
+
+An untrusted site loses its intentions, exports and shares, also in other
+sites. -replace keeps them for a successor, such as that of a stolen computer.`,
+        examples: ['north', '-yes -delete-tokens -replace-gossip-key north', '-replace shop'],
       },
       [
         PLAN,
         YES,
+        { name: 'replace', kind: 'bool', help: 'Keep the grants of a site for its successor.' },
         { name: 'delete-tokens', kind: 'bool', help: 'Delete the tokens that were made for it.' },
         { name: 'replace-gossip-key', kind: 'bool', help: 'Then replace the key in all pools.' },
       ],

@@ -3,6 +3,7 @@
 import { extname } from 'node:path';
 import { textOf } from '../../base/errors/text.ts';
 import { describeUnchecked } from '../../base/look.ts';
+import type { Flags } from '../../config/flag-syntax.ts';
 import type { RestorePlan } from '../../model/federation/restore-plan.ts';
 import { APPLY_AGAIN, INVENTORY_KEY } from '../../model/fleet/keys.ts';
 import type { Disk, World } from '../../world/world.ts';
@@ -12,7 +13,7 @@ import type { AgentReader } from '../effect/foresight.ts';
 import { DO_NOT_ASK } from '../effect/question.ts';
 import { directoriesNear, savingSnapshot, WAY_BACK_FLAGS } from '../effect/way-back.ts';
 import { look } from '../look.ts';
-import { restorePlanText } from '../restore-plan-text.ts';
+import { restorePlanText, withdrawnText } from '../restore-plan-text.ts';
 import { fileArgument, reading } from '../snapshot-file.ts';
 import { createByteStatus, saveSnapshot } from '../snapshot-saving.ts';
 import { snapshotDecodeCommand } from './snapshot-decode.ts';
@@ -103,6 +104,9 @@ Replaces the state of the datacenter on all its servers. After a restore in
 the primary, the secondaries go back to its config entries and ACLs too. The
 present shares of keys stay, and their replicas go back with their source.
 
+Deleted tokens, withdrawn intentions and exports, and suspensions stay as they
+are, and are listed. -revive brings back one that was withdrawn by mistake.
+
 On a terminal, it shows what would change, and asks. It then saves the present
 state beside FILE, as before-restore-TIME.snap. Keep that file secret too.
 
@@ -113,6 +117,11 @@ were created after the snapshot are lost.`,
     parameters: 'FILE',
     flags: [
       { name: 'plan', kind: 'bool', help: 'Only print what would change.' },
+      {
+        name: 'revive',
+        kind: 'list',
+        help: 'Bring back these withdrawn rights too, as the plan names them, or `all`.',
+      },
       DO_NOT_ASK,
       ...WAY_BACK_FLAGS,
       ...COMMON,
@@ -122,7 +131,7 @@ were created after the snapshot are lost.`,
       const file = fileArgument(flags);
       const loss = {
         question: `Replace the state of ${api.datacenter ?? 'this datacenter'} by that of ${file}?`,
-        describe: () => describeRestore(api, disk, file, terminal),
+        describe: () => describeRestore(api, flags, disk, file, terminal),
         ...savingSnapshot({ world, api, flags, terminal }, 'restore', directoriesNear(file)),
       };
       return { loss };
@@ -132,16 +141,17 @@ were created after the snapshot are lost.`,
       return reading(disk, file, async (pieces) => {
         return usingAgent({ flags, terminal, disk }, async (api) => {
           if (flags.bool('plan')) {
-            terminal.out(await planRestore(api, pieces, terminal));
+            terminal.out(await planRestore(api, flags, pieces, terminal));
             return 0;
           }
           // The token may not outlast the restore, so this is also read before it.
           const hadFleet = await showsFleet(api);
           const sent = createByteStatus(terminal, 'Restoring');
-          await attempt('Error restoring snapshot', () =>
-            api.upload('/v1/snapshot', observed(pieces, sent)),
+          const answer = await attempt('Error restoring snapshot', () =>
+            api.upload('/v1/snapshot', observed(pieces, sent), reviveQuery(flags)),
           );
           terminal.out('Restored snapshot\n');
+          terminal.out(withdrawnText(JSON.parse(answer.toString('utf8') || '{}').Withdrawn));
           if (hadFleet || (await showsFleet(api))) terminal.err(`${APPLY_AGAIN}.\n`);
           return 0;
         });
@@ -150,23 +160,34 @@ were created after the snapshot are lost.`,
   };
 }
 
+function reviveQuery(flags: Flags) {
+  return { revive: flags.list('revive').join() || undefined };
+}
+
 async function planRestore(
   api: AgentReader,
+  flags: Flags,
   pieces: AsyncIterable<Uint8Array>,
   terminal: Terminal,
 ) {
   const read = observed(pieces, createByteStatus(terminal, 'Comparing'));
   const plan = await attempt('Error planning the restore', () =>
-    api.upload('/v1/snapshot/plan', read),
+    api.upload('/v1/snapshot/plan', read, reviveQuery(flags)),
   );
   return restorePlanText(JSON.parse(plan.toString('utf8')) as RestorePlan);
 }
 
 /** An agent of Consul makes no plan, and a restore must be possible there too. */
-async function describeRestore(api: AgentReader, disk: Disk, file: string, terminal: Terminal) {
+async function describeRestore(
+  api: AgentReader,
+  flags: Flags,
+  disk: Disk,
+  file: string,
+  terminal: Terminal,
+) {
   try {
     if ((await disk.inspect(file)).kind !== 'file') throw new Error('a pipe can be read only once');
-    return await reading(disk, file, (pieces) => planRestore(api, pieces, terminal));
+    return await reading(disk, file, (pieces) => planRestore(api, flags, pieces, terminal));
   } catch (error) {
     return `${describeUnchecked('what the restore would change', textOf(error))}\n`;
   }

@@ -72,5 +72,5 @@ export interface AgentReader {
     signal?: AbortSignal,
   ): Promise<void>;
   /** Streams the body of a PUT with backpressure. */
-  upload(path: string, body: AsyncIterable<Uint8Array>): Promise<Buffer>;
+  upload(path: string, body: AsyncIterable<Uint8Array>, query?: Query): Promise<Buffer>;
 }

@@ -50,8 +50,10 @@ export async function remove(session: Session, random: Random): Promise<Change> 
   const wanted = async (flag: string, question: string): Promise<boolean> =>
     flags.bool(flag) || (!flags.bool('yes') && (await agrees(terminal, question)));
   let deletes = flags.bool('delete-tokens') ?? false;
-  let plan = await request(session, { plan: true, 'delete-tokens': deletes });
+  const replace = flags.bool('replace') ?? false;
+  let plan = await request(session, { plan: true, 'delete-tokens': deletes, replace });
   if (plan.IsSite) return removeSite(session, plan);
+  if (replace) throw new CommandError(`${name} is no untrusted site: leave out -replace.`);
   const tokens = plan.Tokens.length;
   if (plan.Progress === null) terminal.out(planText(plan, name));
   if (flags.bool('plan')) {
@@ -114,7 +116,8 @@ async function removeSite(session: Session, plan: ChangePlan): Promise<Change> {
   await confirm(session, `Remove ${name}?`);
   // A removed site has the same plan, since its hub may not have confirmed the removal.
   const sites = await untrustedSites(session.api, SITES_MS);
-  const [hub] = (await request(session, {})).Progress?.Unanswered ?? [];
+  const [hub] =
+    (await request(session, { replace: flags.bool('replace') })).Progress?.Unanswered ?? [];
   if (hub !== undefined) {
     throw new CommandError(
       `The removal is stored, but ${hub} has not confirmed it, and serves ${name} until it reaches ${plan.Primary} again. Run the same command later.`,

@@ -17,7 +17,7 @@ import {
   portListKey,
 } from '../../model/fleet/keys.ts';
 import { type FleetObject, objectKey, parseObjectKey } from '../../model/fleet/objects.ts';
-import { listSuspended, withSuspended } from '../../model/fleet/suspensions.ts';
+import { listEnded, listSuspended, withSuspended } from '../../model/fleet/suspensions.ts';
 import {
   type Access,
   type AccessEffect,
@@ -283,7 +283,9 @@ function findDigests(object: FleetObject, inventory: Inventory): Items | undefin
 }
 
 function isChangedByHand(change: ObjectChange, previous: Inventory): boolean {
-  return !(findDigests(change, previous) ?? [digestItems([])]).includes(digestItems(change.before));
+  const known = findDigests(change, previous) ?? [digestItems([])];
+  const states = [change.before, unite(change.before, listEnded(previous, objectKey(change)))];
+  return !states.some((items) => known.includes(digestItems(items)));
 }
 
 /** Whether all that was done by hand is to deny allowed callers, which the file now shuts out too. */

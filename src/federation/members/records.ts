@@ -112,24 +112,6 @@ export function mergedExpulsions(
 }
 
 /**
- * Records the token secrets of an expelled or lost node, so that no restore brings those tokens
- * back.
- */
-export async function retireSecrets(
-  raftApply: WriteCommand,
-  secrets: readonly string[],
-): Promise<void> {
-  if (secrets.length === 0) return;
-  const digests = secrets.map(digestOf);
-  await writeRecord(raftApply, ROWS.retiredSecrets.at(digestOf(digests.join())), digests);
-}
-
-/** The digests of all secrets that `retireSecrets` has recorded. */
-export function retiredIn(reader: StoreReader): readonly string[] {
-  return checkedRecordsIn(reader, ROWS.retiredSecrets).flat();
-}
-
-/**
  * Marks an ACL token so that it survives a restore of an older snapshot, as the tokens that `mobius
  * start` manages do anyway.
  */

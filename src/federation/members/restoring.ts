@@ -25,6 +25,7 @@ import { isNewer } from '../charter/order.ts';
 import { authorityPolicy, DISCOVERY_POLICY } from '../joining/access.ts';
 import { isSuperseded } from '../secrets/managed-tokens.ts';
 import { merged, sharedSecretsIn } from '../secrets/shared-secrets.ts';
+import { retiredIn } from '../withdrawals/secrets.ts';
 import { digestOf } from './digest.ts';
 import { holderOf, invitedDatacenters } from './holders.ts';
 import {
@@ -34,7 +35,6 @@ import {
   type MemberNode,
   memberIn,
   mergedExpulsions,
-  retiredIn,
 } from './records.ts';
 
 const MANAGED_POLICY = /^(agent-ca-|federation-(replication$|discovery$|gateway-))/;

@@ -204,7 +204,7 @@ function intentionsIn(row: ConfigEntryRow | null, service: string): ServiceInten
 }
 
 /** An entry cannot mix intentions that have an ID with others, so those lose it, as in any write by name. */
-function withoutIds(sources: readonly SourceIntention[]): readonly SourceIntention[] {
+export function withoutIds(sources: readonly SourceIntention[]): readonly SourceIntention[] {
   const legacy = { LegacyID: '', LegacyMeta: null, LegacyCreateTime: null, LegacyUpdateTime: null };
   return sources.map((one) => ({ ...one, ...legacy }));
 }

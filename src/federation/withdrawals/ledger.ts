@@ -5,7 +5,7 @@
  */
 
 import { DAY_MS } from '../../base/time.ts';
-import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
+import { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import type { Withdrawal, WithdrawalKind } from '../../model/withdrawals/withdrawal.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
@@ -38,6 +38,20 @@ export function isWithdrawn(reader: StoreReader, Kind: WithdrawalKind, Name: str
   return checkedRecordIn(reader, rowOf({ Kind, Name }))?.IsRevived === false;
 }
 
+export function findEntry(reader: StoreReader, Kind: WithdrawalKind, Name: string) {
+  return checkedRecordIn(reader, rowOf({ Kind, Name }));
+}
+
+export function countEntries(reader: StoreReader, kind: WithdrawalKind): number {
+  return reader.scan(systemMetadataTable, `${ROWS.withdrawals.prefix}${kind}-`).length;
+}
+
+/** An entry as a snapshot has it. */
+export function rowOfEntry(entry: Withdrawal, index: number): SystemMetadataEntry {
+  const row = { Key: rowOf(entry).name.toLowerCase(), Value: JSON.stringify(entry) };
+  return SystemMetadataEntry.of({ ...row, CreateIndex: index, ModifyIndex: index });
+}
+
 /** Entries end at midnight in UTC, so that ledgers are equal at other times although clocks differ. */
 export function isInForce({ UntilMs }: Withdrawal, nowMs: number): boolean {
   return Math.ceil(UntilMs / DAY_MS) * DAY_MS > nowMs;
@@ -60,13 +74,18 @@ function overrules(one: Withdrawal, stored: Withdrawal | null): boolean {
   return (differences.find((difference) => difference !== 0) ?? 0) > 0;
 }
 
+/** Those of the entries that the ledger lacks, or has in an earlier form. */
+export function listLater(reader: StoreReader, entries: readonly Withdrawal[]) {
+  return entries.filter((one) => overrules(one, checkedRecordIn(reader, rowOf(one))));
+}
+
 /** Stores those of the entries that the ledger lacks, or has in an earlier form. Resolves with them. */
 export async function recordWithdrawals(
   raftApply: WriteCommand,
   reader: StoreReader,
   entries: readonly Withdrawal[],
 ): Promise<readonly Withdrawal[]> {
-  const later = entries.filter((one) => overrules(one, checkedRecordIn(reader, rowOf(one))));
+  const later = listLater(reader, entries);
   await writeAll(later, (one) => writeRecord(raftApply, rowOf(one), one));
   return later;
 }

@@ -6,6 +6,7 @@ import {
   duration,
   durationText,
   i64,
+  list,
   map,
   slice,
   str,
@@ -145,12 +146,17 @@ export const AutopilotState = struct({
 export type AutopilotState = TypeOf<typeof AutopilotState>;
 
 /** `Op`: 0 save, 1 restore. */
-export const SnapshotRequest = struct({
-  Datacenter: str,
-  Token: str,
-  AllowStale: bool,
-  Op: i64,
-});
+export const SnapshotRequest = struct(
+  {
+    Datacenter: str,
+    Token: str,
+    AllowStale: bool,
+    Op: i64,
+    /** Not Consul's: the later withdrawals that a restore takes back. */
+    Revive: list(str),
+  },
+  { omitEmpty: ['Revive'] },
+);
 export type SnapshotRequest = TypeOf<typeof SnapshotRequest>;
 export const SNAPSHOT_SAVE = 0;
 export const SNAPSHOT_RESTORE = 1;

@@ -7,15 +7,20 @@ import { bool, list, pointer, str, struct, type TypeOf, u64 } from '../../wire/m
 import { WriteRequest } from '../blocks.ts';
 import { optional, record } from '../record.ts';
 
-export const ChangeRequest = struct({
-  Datacenter: str,
-  /** The datacenter that is promoted, removed or admitted. */
-  Name: str,
-  /** Only report what would be done. */
-  Plan: bool,
-  DeleteTokens: bool,
-  ...WriteRequest.fields,
-});
+export const ChangeRequest = struct(
+  {
+    Datacenter: str,
+    /** The datacenter that is promoted, removed or admitted. */
+    Name: str,
+    /** Only report what would be done. */
+    Plan: bool,
+    DeleteTokens: bool,
+    /** A removed site keeps its grants, for a successor of the same name. */
+    Replace: bool,
+    ...WriteRequest.fields,
+  },
+  { omitEmpty: ['Replace'] },
+);
 export type ChangeRequest = TypeOf<typeof ChangeRequest>;
 
 /** The latest change that a datacenter has carried out. All is empty if there has been none. */

@@ -26,6 +26,8 @@ export const RestorePlan = record('RestorePlan', {
   Changes: list(RestoreChange),
   /** What stays as it is, although the snapshot says otherwise. */
   Kept: list(str),
+  /** The rights of the snapshot that were withdrawn since, and stay so. */
+  Withdrawn: list(str),
   Warnings: list(str),
 });
 export type RestorePlan = TypeOf<typeof RestorePlan>;

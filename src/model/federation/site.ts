@@ -117,9 +117,19 @@ export const HubNews = struct(
     Tunnels: pointer(struct({ Addresses: list(str) })),
     /** When the hub was last restored onto new servers, which lack the backups of its sites; else 0. */
     RestoredAtMs: u64,
+    /** The ledger's entries for removed sites, whose grants every other site ends too. */
+    Removed: list(struct({ Name: str, AtMs: u64 })),
   },
   {
-    omitEmpty: ['WantsDetails', 'WantsSummary', 'Abilities', 'Details', 'Tunnels', 'RestoredAtMs'],
+    omitEmpty: [
+      'WantsDetails',
+      'WantsSummary',
+      'Abilities',
+      'Details',
+      'Tunnels',
+      'RestoredAtMs',
+      'Removed',
+    ],
   },
 );
 export type HubNews = TypeOf<typeof HubNews>;

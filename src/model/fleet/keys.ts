@@ -20,7 +20,7 @@ export const GROUPS_PREFIX = 'fleet/groups/';
 export const LISTED_PORTS_MAX = 256;
 
 /** What a restore says about a state that has an inventory. */
-export const APPLY_AGAIN = `The rules of the fleet go back to the restored state, so a site that was suspended since then has its access again. Run ${inSentence(mobius('apply', {}, blank('FILE')))} with the newest file`;
+export const APPLY_AGAIN = `What the fleet's file has granted after the restored state is missing. Run ${inSentence(mobius('apply', {}, blank('FILE')))} with the newest file`;
 
 export function groupPrefix(group: string): string {
   return `${GROUPS_PREFIX}${group}/`;

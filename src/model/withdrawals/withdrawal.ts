@@ -8,20 +8,33 @@ import { bool, list, str, struct, type TypeOf, u64 } from '../../wire/msgpack/sc
 /** What the `Name` of each kind of entry is. An entry of another kind is kept and passed on. */
 const WITHDRAWAL_KINDS = {
   certificates: 'the mark with which the serial numbers of one holder begin',
+  token: 'the digest of the secret of a deleted token',
+  secret: 'the digest of a secret that an expelled or lost node knows',
+  permit: 'the mesh, and the name of the policy of a removed permit',
+  intention: 'the mesh, the service and the caller of an intention that was deleted or narrowed',
+  export: 'the datacenter, the service and the peer of an export that has ended',
+  share: 'the datacenter, the prefix and the replica of a share that has ended',
+  suspension: 'the hub, and the site that its file suspends',
+  site: 'the digest of the name of a site that was removed with its grants',
 } as const;
 export type WithdrawalKind = keyof typeof WITHDRAWAL_KINDS;
 
-export const Withdrawal = struct({
-  Kind: str,
-  Name: str,
-  /** The datacenter that has recorded it. */
-  Origin: str,
-  AtMs: u64,
-  /** The time from which nothing can revive what it names, so that the entry can go. */
-  UntilMs: u64,
-  /** Whether an operator has given the right back. Such an entry overrules an earlier one. */
-  IsRevived: bool,
-});
+export const Withdrawal = struct(
+  {
+    Kind: str,
+    Name: str,
+    /** The datacenter that has recorded it. */
+    Origin: str,
+    AtMs: u64,
+    /** The time from which nothing can revive what it names, so that the entry can go. */
+    UntilMs: u64,
+    /** Whether an operator has given the right back. Such an entry overrules an earlier one. */
+    IsRevived: bool,
+    /** For an intention: the rule that has replaced it, in base64; empty if there is none. */
+    Detail: str,
+  },
+  { omitEmpty: ['Detail'] },
+);
 export type Withdrawal = TypeOf<typeof Withdrawal>;
 
 /** What one datacenter says of its ledger. */

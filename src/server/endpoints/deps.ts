@@ -30,6 +30,7 @@ import type { Codec } from '../../wire/msgpack/codec.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
 import type { CaWorld } from '../ca/vault/host.ts';
+import type { ShareChanges } from '../shares/owner.ts';
 
 /**
  * Writes one command through Raft. Rejects with Raft's error, or with the error that the state
@@ -187,6 +188,8 @@ export interface ReadDeps {
 /** What several groups need. */
 interface SharedDeps extends ReadDeps {
   readonly raftApply: RaftApply;
+  /** Asks the owner of the shares to end one. Absent on a server that shares no keys. */
+  readonly endShare?: ShareChanges['end'];
   /** `null`: ACLs are disabled, and all requests are allowed. */
   readonly acls: ServerAcls | null;
   /** `undefined` in the primary datacenter. It changes when the primary moves, like `connect.primary`. */

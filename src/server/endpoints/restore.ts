@@ -10,6 +10,7 @@ import { expulsionsIn } from '../../federation/members/records.ts';
 import { followedIn, knownPrimary } from '../../federation/replication/identity.ts';
 import { NO_SHARED_SECRETS, sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
 import type { StatusSources } from '../../federation/status/server-report.ts';
+import { readLedger } from '../../federation/withdrawals/ledger.ts';
 import { PresentFederation } from '../../model/federation/restore.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { RESTORE_ASK } from '../../rpc/methods/restore.ts';
@@ -94,5 +95,6 @@ function presentFederation(deps: RestoreDeps, lost: string): PresentFederation {
     Policies: inviting ? policies(view).result.filter(isManagedPolicy) : [],
     Tokens: inviting ? allTokens(view).filter(isManagedToken) : [],
     States: federationStates(view).result,
+    Withdrawals: readLedger(view).result,
   };
 }

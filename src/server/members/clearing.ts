@@ -5,13 +5,8 @@
  */
 
 import { holderOf } from '../../federation/members/holders.ts';
-import {
-  deleteMember,
-  expulsionsIn,
-  keyOf,
-  memberIn,
-  retireSecrets,
-} from '../../federation/members/records.ts';
+import { deleteMember, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import { retireSecrets } from '../../federation/withdrawals/secrets.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { ACLPolicyBatchDeleteRequest, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
 import type { Described } from '../../model/acl/token-purpose.ts';
@@ -151,7 +146,7 @@ async function clearAccess(deps: MembersDeps, expulsion: Expulsion): Promise<voi
   const { tokens, PolicyIDs } = accessOf(deps, expulsion);
   if (tokens.length > 0) {
     const secrets = tokens.map(({ SecretID }) => SecretID);
-    await retireSecrets(raftApply, secrets);
+    await retireSecrets(deps, secrets);
     const TokenIDs = tokens.map(({ AccessorID }) => AccessorID);
     await raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
   }

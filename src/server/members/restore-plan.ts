@@ -18,7 +18,7 @@ import { REPLICATED_TOKENS } from '../../federation/replication/acl.ts';
 import { hasFleet } from '../../federation/sites/fleet.ts';
 import { hubIn, siteNamed, sitesIn } from '../../federation/sites/records.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
-import { isShared } from '../../model/config-entry/config-entry.ts';
+import { type ConfigEntryRow, isShared } from '../../model/config-entry/config-entry.ts';
 import { RestoreChange, type RestorePlan } from '../../model/federation/restore-plan.ts';
 import { APPLY_AGAIN } from '../../model/fleet/keys.ts';
 import type { Table } from '../../state/store/table.ts';
@@ -26,6 +26,7 @@ import * as tables from '../../state/store/tables.ts';
 import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import type { Steps } from '../../world/turns.ts';
 import { sharesAfterRestore } from '../shares/restoring.ts';
+import type { LaterWithdrawals } from '../withdrawals/grants/restoring.ts';
 
 const NAMED_MAX = 5;
 const SHUT_OUT =
@@ -48,6 +49,7 @@ export interface Comparison {
    */
   readonly scope: 'all' | 'copies';
   readonly primary: string;
+  readonly later: LaterWithdrawals;
 }
 
 interface Side<Row> {
@@ -63,6 +65,7 @@ export function* restorePlan(given: Comparison): Steps<RestorePlan> {
     Datacenter: datacenter,
     Changes: changes.filter(({ Returning, Changed, Lost }) => Returning + Changed + Lost > 0),
     Kept: [...keptLines(given), ...listLine('Shares that were ended stay ended', shares?.ended)],
+    Withdrawn: given.later.describe(),
     Warnings: [
       ...(scope === 'all' ? foreignLines(given) : []),
       ...listLine(describeReplicas(given), shares?.holding),
@@ -146,17 +149,19 @@ function* ownChanges(given: Comparison): Steps<readonly RestoreChange[]> {
 }
 
 function* shared(given: Comparison): Steps<readonly RestoreChange[]> {
-  const { present, snapshot, kept, scope } = given;
+  const { present, snapshot, kept, scope, later } = given;
   const { aclTokensTable, aclPoliciesTable, configEntriesTable } = tables;
   const hex = ({ Hash }: Pick<ACLToken, 'Hash'>) => Buffer.from(Hash ?? []).toString('hex');
   const inScope = (rows: readonly ACLToken[]) =>
     listSide(aclTokensTable, scope === 'all' ? rows : rows.filter(({ Local }) => !Local));
-  const entriesOf = (reader: StoreReader) =>
-    scope === 'all'
-      ? tableSide(reader, configEntriesTable)
-      : listSide(configEntriesTable, reader.scan(configEntriesTable, '').filter(isShared));
+  const entriesOf = (rows: readonly ConfigEntryRow[]) =>
+    listSide(configEntriesTable, scope === 'all' ? rows : rows.filter(isShared));
+  const entries = [
+    entriesOf(present.scan(configEntriesTable, '')),
+    entriesOf(later.configEntries(snapshot.scan(configEntriesTable, ''))),
+  ] as const;
   return [
-    yield* compared('config entries', entriesOf(present), entriesOf(snapshot), (row) => [
+    yield* compared('config entries', ...entries, (row) => [
       `${row.Kind} ${row.Name}`,
       row.ModifyIndex,
     ]),
@@ -167,14 +172,17 @@ function* shared(given: Comparison): Steps<readonly RestoreChange[]> {
     yield* compared(
       'policies',
       tableSide(present, aclPoliciesTable),
-      listSide(aclPoliciesTable, kept?.policies ?? snapshot.scan(aclPoliciesTable, '')),
+      listSide(
+        aclPoliciesTable,
+        later.policies(kept?.policies ?? snapshot.scan(aclPoliciesTable, '')),
+      ),
       (row) => [row.Name, hex(row)],
     ),
     yield* ofTable(given, 'roles', tables.aclRolesTable, (row) => [row.Name, hex(row)]),
     yield* compared(
       'tokens',
       inScope(present.scan(aclTokensTable, '')),
-      inScope(kept?.tokens ?? snapshot.scan(aclTokensTable, '')),
+      inScope(later.tokens(kept?.tokens ?? snapshot.scan(aclTokensTable, ''))),
       (row) => [REPLICATED_TOKENS.title(row), hex(row)],
     ),
   ];

@@ -1,6 +1,6 @@
 /**
  * Carries out `snapshot restore` on the leader, and computes its plan. A restore brings back data,
- * but keeps the current members, expulsions, shares of keys, rules of the history, and charter (the
+ * but keeps the current members, expulsions, withdrawals, shares of keys, rules of the history, and charter (the
  * record of the primary's moves and of removed datacenters). On an old image, those first catch up
  * with the snapshot (`lineage/catch-up.ts`).
  */
@@ -28,6 +28,7 @@ import {
 } from '../primary/restore.ts';
 import { restoredSharesRow } from '../shares/restoring.ts';
 import { identityRefusal } from '../sites/identity.ts';
+import { LaterWithdrawals } from '../withdrawals/grants/restoring.ts';
 import { restorePlan } from './restore-plan.ts';
 
 export interface RestoreDeps extends PrimaryRestoreDeps {
@@ -47,6 +48,12 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
     if (storedAuthority(present, 'agent-ca') === undefined) return undefined;
     return restoredTables({ datacenter, present, snapshot, caller });
   };
+  const findLater = (snapshot: StoreView, revive: readonly string[]) => {
+    const present = store.view();
+    const isAhead = listRegainedEpochs(present, snapshot).length > 0;
+    const nowMs = deps.clock.now();
+    return new LaterWithdrawals({ datacenter, present, snapshot, isAhead, revive, nowMs });
+  };
   const takesCopies = (snapshot: StoreReader): boolean =>
     role.isPrimary && hasJoined(snapshot, datacenter);
   const requireIdentity = (snapshot: StoreReader): void => {
@@ -56,25 +63,32 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
   return {
     // All that stays is written into the snapshot before raft gets it. So no server ever sees the
     // snapshot's old members, charter or lineage, and a crash cannot leave them in effect.
-    restoring: (shared, replace, caller) =>
-      deps.withOwnersSuspended(async () => {
+    restoring: async (shared, replace, caller, revive = []) => {
+      let withdrawn: readonly string[] = [];
+      await deps.withOwnersSuspended(async () => {
         await deps.barrier();
         requireIdentity(shared);
+        // A wrong name in `revive` must be refused before the lineage notes a restore.
+        findLater(shared, revive);
         const regained = listRegainedEpochs(store.view(), shared);
         await deps.lineage.restoring(async (lineageRows) => {
           const present = catchUp(shared, caller);
           const tables = kept(present, shared, caller);
-          if (takesCopies(shared)) return restoreFromSecondary(deps, shared, tables);
+          const later = findLater(shared, revive);
+          withdrawn = later.describe();
+          if (takesCopies(shared)) return restoreFromSecondary(deps, shared, tables, later);
           const staying = rowsThatStay(present).concat(
             restoredSharesRow(store.view(), shared) ?? [],
             listLaterCharter(datacenter, store.view(), shared),
             lineageRows(shared),
           );
-          await replace(editOf(shared, tables, staying));
+          await replace(later.addTo(editOf(shared, tables, staying)));
           return 0;
         }, regained);
-      }),
-    planning: async (snapshot, caller) => {
+      });
+      return withdrawn;
+    },
+    planning: async (snapshot, caller, revive = []) => {
       await deps.barrier();
       requireIdentity(snapshot);
       const caughtUp = catchUp(snapshot, caller);
@@ -86,6 +100,7 @@ export function restoreHooks(deps: RestoreDeps): Pick<LocalSnapshots, 'restoring
         kept: kept(caughtUp, snapshot, caller),
         scope: takesCopies(snapshot) ? 'copies' : 'all',
         primary: role.primaryDatacenter,
+        later: findLater(snapshot, revive),
       });
       return inTurns(steps, deps.clock);
     },

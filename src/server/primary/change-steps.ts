@@ -33,6 +33,8 @@ const PROXIES_MS = 2000;
 export interface StepDeps extends PlanDeps {
   readonly raftApply: RaftApply;
   readonly log: Log;
+  /** Merges the withdrawals of another datacenter into the ledger, within a few seconds. */
+  readonly exchangeLedger?: (datacenter: string) => Promise<void>;
 }
 
 interface Attempt extends PhaseAttempt<Phase> {
@@ -148,6 +150,10 @@ async function taking(deps: StepDeps, { change, signal }: Attempt): Promise<Part
   if (change.move !== undefined && !isMade(deps, change)) {
     const refusal = await clockRefusal(deps, signal);
     if (refusal !== undefined) return failed(`the primary has not moved. ${refusal}`);
+    const { From } = change.move;
+    // A secondary that does not answer now brings its withdrawals when it follows the new primary.
+    const others = deps.known().filter((name) => name !== From && deps.isReachable(name));
+    await Promise.allSettled(others.map((name) => deps.exchangeLedger?.(name)));
     await deps.changeCharter('force', change.move);
   }
   return isMade(deps, change) ? {} : superseded(deps);

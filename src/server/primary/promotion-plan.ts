@@ -117,7 +117,7 @@ export async function planTakeover(deps: PlanDeps, signal: AbortSignal): Promise
         : []),
     ],
     Warnings: [
-      `Writes that ${to} has not replicated from ${lost} are lost. Tokens that were deleted there since are valid again, and changes of policies and intentions are undone: make them again in ${to}.`,
+      `Writes that ${to} has not replicated from ${lost} are lost. Deleted tokens and intentions stay withdrawn if any secondary has heard of that. Make the other changes again in ${to}.`,
       ...aheadWarnings(Positions, to),
       ...(role.isPrimary ? [] : stayingSitesWarnings(store.view(), from, to)),
       // A conflict with the federation's topology is only a warning here, since the topology cannot

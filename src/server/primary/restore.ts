@@ -18,6 +18,7 @@ import { replicationWrites } from '../../federation/replication/acl-writes.ts';
 import { reachConfigEntries } from '../../federation/replication/config-detour.ts';
 import { configReplicationSteps } from '../../federation/replication/config-entries.ts';
 import { followedIn, lineageIn } from '../../federation/replication/identity.ts';
+import { recordWithdrawals } from '../../federation/withdrawals/ledger.ts';
 import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { FederationStateRequest } from '../../model/federation/federation-state.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
@@ -37,10 +38,12 @@ import type { StoreSource } from '../../state/store/store.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { ChangesCa } from '../ca/changes.ts';
+import type { LaterWithdrawals } from '../withdrawals/grants/restoring.ts';
 import type { LineageKeeper } from './lineage.ts';
 
 export interface PrimaryRestoreDeps extends ChangesCa {
   readonly store: StoreSource;
+  /** It records no withdrawals: what a snapshot lacks was not withdrawn. */
   readonly raftApply: RaftApply;
   readonly datacenter: string;
   readonly lineage: LineageKeeper;
@@ -58,8 +61,10 @@ export async function restoreFromSecondary(
   deps: PrimaryRestoreDeps,
   shared: StoreReader,
   kept: RestoredTables | undefined,
+  later: LaterWithdrawals,
 ): Promise<number> {
-  await takeCopies(deps, shared, kept);
+  await recordWithdrawals(deps.raftApply, deps.store.view(), later.listRevivals());
+  await takeCopies(deps, shared, kept, later);
   return (followedIn(shared)?.generation ?? 0) + 1;
 }
 
@@ -91,9 +96,10 @@ async function takeCopies(
   deps: PrimaryRestoreDeps,
   shared: StoreReader,
   kept: RestoredTables | undefined,
+  later: LaterWithdrawals,
 ): Promise<void> {
   const { store, log } = deps;
-  const entries = configEntries(shared).result;
+  const entries = later.configEntries(configEntries(shared).result);
   const steps = configReplicationSteps(entries, configEntries(store.view()).result, 0);
   if (entries.some(({ Kind }) => Kind === SERVICE_INTENTIONS)) await closeOlderIntentions(deps);
   await reachConfigEntries(deps, { remote: entries, lastIndex: 0, steps });
@@ -101,7 +107,11 @@ async function takeCopies(
   // that kind.
   const policies = REPLICATED_POLICIES.local(shared).length;
   if (policies > 0) {
-    await takeAcls(deps, REPLICATED_POLICIES, kept?.policies ?? REPLICATED_POLICIES.local(shared));
+    await takeAcls(
+      deps,
+      REPLICATED_POLICIES,
+      later.policies(kept?.policies ?? REPLICATED_POLICIES.local(shared)),
+    );
   }
   // Roles are replaced only along with policies: a secondary without ACLs has none, although the
   // primary may have some.
@@ -109,8 +119,12 @@ async function takeCopies(
   if (policies > 0) await takeAcls(deps, REPLICATED_ROLES, REPLICATED_ROLES.local(shared));
   const tokens = REPLICATED_TOKENS.local(shared).length;
   if (tokens > 0) {
-    const global = kept?.tokens.filter(({ Local }) => !Local);
-    await takeAcls(deps, REPLICATED_TOKENS, global ?? REPLICATED_TOKENS.local(shared));
+    const all = later.tokens(kept?.tokens ?? REPLICATED_TOKENS.local(shared));
+    await takeAcls(
+      deps,
+      REPLICATED_TOKENS,
+      all.filter(({ Local }) => !Local),
+    );
   }
   await takeGateways(deps, shared);
   const root = await deps.changeCa('restore-trust-domain', {

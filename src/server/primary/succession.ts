@@ -18,6 +18,7 @@ import { sharedDigest } from '../../federation/charter/digest.ts';
 import { isNewer, isSameMove, mayBeAhead, withMove } from '../../federation/charter/order.ts';
 import type { PrimaryEpoch, Role } from '../../federation/charter/role.ts';
 import { followedIn, knownPrimary } from '../../federation/replication/identity.ts';
+import { readLedger } from '../../federation/withdrawals/ledger.ts';
 import { isVault } from '../../model/ca/provider-config.ts';
 import type { Charter, Move } from '../../model/federation/charter.ts';
 import type { Offer, Standing } from '../../model/federation/standing.ts';
@@ -31,6 +32,7 @@ import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
 import { lacksRootKey } from '../ca/authority.ts';
 import type { ChangesCa } from '../ca/changes.ts';
+import { enforceWithdrawals } from '../withdrawals/grants/enforcing.ts';
 import { grantToken } from './granted-token.ts';
 import type { LineageKeeper } from './lineage.ts';
 
@@ -188,10 +190,24 @@ export class Succession {
 
   async #rise(move: Move, crossSigned: readonly string[]): Promise<void> {
     const { lineage, log, changeCa } = this.#deps;
+    if (move.Forced) await this.#catchUpWithLedger();
     await lineage.succeed(move.Generation);
     await grantToken(this.#deps, move);
     await (move.Forced ? changeCa('publish-root', {}) : changeCa('activate-root', { crossSigned }));
     log.info('this datacenter is the primary now', { former: move.From, forced: move.Forced });
+  }
+
+  /** The ledger may have arrived ahead of the replication, or from another secondary. */
+  async #catchUpWithLedger(): Promise<void> {
+    const { store, raftApply, role, log } = this.#deps;
+    const replicated = (['token', 'permit', 'intention'] as const).flatMap(
+      (kind) => readLedger(store.view(), kind).result,
+    );
+    const { datacenter } = role;
+    await enforceWithdrawals(
+      { store, raftApply, log, datacenter, isPrimary: () => true },
+      replicated,
+    );
   }
 
   async #descend(move: Move, clusterId: string, { aheadUntilMs }: StoredCharter): Promise<void> {

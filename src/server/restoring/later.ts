@@ -14,8 +14,13 @@ import {
   type SharedSecrets,
   sharedSecretsIn,
 } from '../../federation/secrets/shared-secrets.ts';
+import { readLedger } from '../../federation/withdrawals/ledger.ts';
+import type { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
+import type { Withdrawal } from '../../model/withdrawals/withdrawal.ts';
+import { ROWS } from '../../state/rows/table.ts';
 import { caConfiguration } from '../../state/store/read/small-tables.ts';
+import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { Disk } from '../../world/world.ts';
 import type { Draft } from './draft.ts';
 import type { FoundBackup } from './finding/found.ts';
@@ -31,6 +36,9 @@ export interface LaterState {
   readonly expulsions: readonly Expulsion[];
   /** The removed datacenters. */
   readonly removed: readonly string[];
+  /** These are empty except in a backup. */
+  readonly withdrawals: readonly Withdrawal[];
+  readonly historyRules: readonly SystemMetadataEntry[];
 }
 
 /** What a search for a later state has found, and what it could not look at. */
@@ -54,7 +62,7 @@ export async function keptState(disk: Disk, files: NodeFolder): Promise<LaterSea
   }
   const { expulsions = [] } = node.record;
   const state = { name: 'the data directory', secrets: NO_SHARED_SECRETS, expulsions, removed: [] };
-  return { state, unread: [] };
+  return { state: { ...state, withdrawals: [], historyRules: [] }, unread: [] };
 }
 
 /**
@@ -77,7 +85,14 @@ export async function laterBackup(
     if (!continues(later, draft)) return undefined;
     const view = later.store.view();
     const [secrets, expulsions] = [sharedSecretsIn(view), expulsionsIn(view)];
-    return { name: backup.name, secrets, expulsions, removed: charterIn(view).Removed };
+    return {
+      name: backup.name,
+      secrets,
+      expulsions,
+      removed: charterIn(view).Removed,
+      withdrawals: readLedger(view).result,
+      historyRules: view.scan(systemMetadataTable, ROWS.historyRules.prefix),
+    };
   };
   const all = (await found.later?.().catch(noted)) ?? [];
   for (const open of all.slice(0, LATER_TRIED_MAX)) {

@@ -7,12 +7,7 @@ import { checkedJson } from '../../base/json/checked.ts';
 import { charterIn, storedCharter, writeCharter } from '../../federation/charter/charter.ts';
 import { isNewer, isSameMove } from '../../federation/charter/order.ts';
 import { datacenterOfToken } from '../../federation/joining/access.ts';
-import {
-  expulsionsIn,
-  newExpulsions,
-  retireSecrets,
-  writeExpulsion,
-} from '../../federation/members/records.ts';
+import { expulsionsIn, newExpulsions, writeExpulsion } from '../../federation/members/records.ts';
 import {
   type AclKind,
   REPLICATED_POLICIES,
@@ -24,6 +19,7 @@ import {
   sharedSecretsIn,
   writeSharedSecrets,
 } from '../../federation/secrets/shared-secrets.ts';
+import { retireSecrets } from '../../federation/withdrawals/secrets.ts';
 import type { ACLPolicy, ACLToken } from '../../model/acl/acl.ts';
 import { hostUseOf } from '../../model/acl/host-access.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
@@ -101,7 +97,7 @@ async function takeCharter({ store, raftApply }: Draft, present: PresentFederati
 }
 
 async function takeAccess(draft: Draft, { Policies, Tokens, Charter }: PresentFederation) {
-  const { store, raftApply } = draft;
+  const { store } = draft;
   const isReplaced = ({ ID, Name }: ACLPolicy): boolean =>
     Policies.some((one) => one.Name === Name && one.ID !== ID);
   const isRevoked = ({ Name, Description }: ACLPolicy): boolean =>
@@ -133,7 +129,7 @@ async function takeAccess(draft: Draft, { Policies, Tokens, Charter }: PresentFe
   }));
   await write(draft, REPLICATED_TOKENS, gone, linked);
   await retireSecrets(
-    raftApply,
+    draft,
     gone.map(({ SecretID }) => SecretID),
   );
 }

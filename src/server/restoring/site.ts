@@ -74,7 +74,7 @@ export async function askHub(world: Network, { store }: Draft, order: RestoreOrd
 }
 
 function newSiteSteps(site: string, hub: string): string {
-  const remove = inSentence(mobius('federation remove', {}, site));
+  const remove = inSentence(mobius('federation remove', { replace: true }, site));
   const invite = inSentence(mobius('federation invite', { untrusted: true }, site));
   return `run ${remove} and ${invite} in ${hub}, and add -join=INVITATION to this command`;
 }

@@ -11,10 +11,10 @@ import {
   expulsionsIn,
   isByRestore,
   newExpulsions,
-  retireSecrets,
   writeExpulsion,
 } from '../../federation/members/records.ts';
 import { type SharedSecrets, sharedSecretsIn } from '../../federation/secrets/shared-secrets.ts';
+import { retireSecrets } from '../../federation/withdrawals/secrets.ts';
 import type { Expulsion } from '../../model/federation/membership.ts';
 import { allTokens } from '../joining/access-writes.ts';
 import type { Draft } from './draft.ts';
@@ -66,7 +66,7 @@ async function expel(draft: Draft, expulsion: Expulsion): Promise<void> {
     expulsion.Tokens.includes(one.AccessorID),
   );
   const secrets = own.map(({ SecretID }) => SecretID);
-  await retireSecrets(draft.raftApply, secrets);
+  await retireSecrets(draft, secrets);
   await deleteTokens(draft, ({ SecretID }) => secrets.includes(SecretID));
 }
 

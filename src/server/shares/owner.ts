@@ -38,6 +38,8 @@ export interface ShareChanges {
   share(added: Share & { readonly isConsent?: boolean }): Promise<string>;
   /** Removes these names and patterns from a share, or all if there are none. */
   unshare(details: Pick<Share, 'prefix' | 'to'>): Promise<string>;
+  /** Removes these names from a share, as far as it has them. */
+  end(details: Pick<Share, 'prefix' | 'to'>): Promise<void>;
   /** Withdraws consents that have served their purpose. */
   spend(details: { prefix: string; overwrite: string | null; mayEmpty: boolean }): Promise<void>;
   /** Begins to replicate from a source. */
@@ -63,6 +65,13 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
     // An empty list stays, so that a restore can tell that the shares of its snapshot were ended.
     return writeRecord(raftApply, ROWS.shares, { shares });
   };
+  const end: ShareChanges['end'] = async ({ prefix, to: ended }) => {
+    const before = stored(prefix);
+    if (before === undefined) return;
+    const to = before.to.filter((name) => !ended.includes(name));
+    const overwrite = before.overwrite.filter((name) => covers(store.view(), { to }, name));
+    await put(prefix, to.length === 0 ? undefined : { ...before, to, overwrite });
+  };
   return {
     async share(added) {
       const before = stored(added.prefix);
@@ -83,11 +92,10 @@ export function shareChanges(deps: ShareOwnerDeps): ShareChanges {
       const before = stored(prefix);
       const refusal = unshareRefusal(deps, before, { prefix, to: ended });
       if (before === undefined || refusal !== '') return refusal;
-      const to = ended.length === 0 ? [] : before.to.filter((name) => !ended.includes(name));
-      const overwrite = before.overwrite.filter((name) => covers(store.view(), { to }, name));
-      await put(prefix, to.length === 0 ? undefined : { ...before, to, overwrite });
+      await end({ prefix, to: ended.length === 0 ? before.to : ended });
       return '';
     },
+    end,
     async spend(spent) {
       const before = stored(spent.prefix);
       if (before === undefined) return;

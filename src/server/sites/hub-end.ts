@@ -31,6 +31,7 @@ import { markOf, type Site, siteNamed } from '../../federation/sites/records.ts'
 import { isSuspended, watchSuspension } from '../../federation/sites/suspensions.ts';
 import { admitGateways, listTunnelAddresses } from '../../federation/sites/tunnels/stored.ts';
 import type { SiteLinkEnd, SiteLinksView } from '../../federation/sites/view.ts';
+import { readLedger } from '../../federation/withdrawals/ledger.ts';
 import { TOLD_TO_PROTOCOL_1 } from '../../model/cluster/protocol.ts';
 import { areApart, SHAPE_KIND } from '../../model/federation/shape.ts';
 import { HubNews, type LinkDetails, type SiteReport } from '../../model/federation/site.ts';
@@ -107,14 +108,14 @@ export class HubEnd implements SiteLinkServer {
       const told = cutToSize(sent, this.#details?.ofSite ?? null);
       const asking = { Wanted: told.Wanted, Known: sent.Known.slice(0, WANTED_MAX).map(excerpt) };
       const news = this.#readNews(deps.store.view(), asking);
-      const { Places, Partners, RestoredAtMs, Tunnels } = news;
+      const { Places, Partners, RestoredAtMs, Tunnels, Removed } = news;
       wakePartners(deps, site, Partners);
       this.#answered = told.IsQuiet ? { asking, news } : undefined;
       reported(told);
       const keys = told.Details?.Gateways?.Keys;
       if (told.Details) await admitGateways(deps, { name: site, key }, keys, told.Wanted);
       return HubNews.of({
-        ...{ Places, Partners, RestoredAtMs, Tunnels },
+        ...{ Places, Partners, RestoredAtMs, Tunnels, Removed },
         ...(told.Details === null && TOLD_TO_PROTOCOL_1.news),
         Details: this.#unlessSent(news.Details),
       });
@@ -156,6 +157,7 @@ export class HubEnd implements SiteLinkServer {
       Places: placesIn(reader, hub, wanAddress()),
       Partners,
       RestoredAtMs: findLastRestoreMs(reader, hub),
+      Removed: readLedger(reader, 'site').result.map(({ Name, AtMs }) => ({ Name, AtMs })),
       Details: Calls ? { Problems: [], Calls, Summary: null, Gateways: null } : null,
       Tunnels: ofSite?.Gateways ? { Addresses: listTunnelAddresses(reader, wanAddress()) } : null,
       // A restored snapshot may lack the admission of the site's gateways, which a report renews.

@@ -25,7 +25,7 @@ export function identityRefusal(
   if (isOwn) return undefined;
   const hub = hubIn(present)?.name;
   if (hub !== undefined) {
-    const remove = inSentence(mobius('federation remove', {}, datacenter));
+    const remove = inSentence(mobius('federation remove', { replace: true }, datacenter));
     const start = inSentence(
       mobius('start', { restore: blank('FILE'), join: blank('INVITATION') }),
     );

@@ -4,9 +4,11 @@
  */
 
 import { inSentence, mobius } from '../../base/shell/command.ts';
+import { listNames } from '../../base/text/name-list.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { JoinRefusal } from '../../federation/joining/invitation.ts';
 import { CONFLICTS } from '../../federation/joining/options.ts';
+import { readInventory } from '../../federation/sites/fleet.ts';
 import {
   hubIn,
   isLinked,
@@ -20,12 +22,11 @@ import {
   type ChangeRequest,
 } from '../../model/federation/federation-change.ts';
 import { RpcError } from '../../rpc/method.ts';
-import { exportedNames } from '../../state/store/read/exports.ts';
 import { peeringByName } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import type { Needs } from '../endpoints/deps.ts';
 import type { ChangesSecrets } from '../secrets/changes.ts';
-import { sharesFor } from '../shares/records.ts';
+import { covers, sharesFor } from '../shares/records.ts';
+import { endGrants, type GrantsDeps, listGrants } from '../withdrawals/grants/removed-sites.ts';
 
 /** All sites are in one row, which every server of the federation keeps in a file too. */
 const SITES_MAX = 1_000;
@@ -40,7 +41,7 @@ export function siteObstacle(
   if (hub !== null)
     return `this is an untrusted site, which cannot invite one: run this in ${hub.name}`;
   if (siteNamed(reader, name)?.removed === false) {
-    const remove = inSentence(mobius('federation remove', {}, name));
+    const remove = inSentence(mobius('federation remove', { replace: true }, name));
     return `${CONFLICTS.site} ${name}. To replace it, run ${remove} first`;
   }
   if (kind === 'datacenter') return undefined;
@@ -68,7 +69,7 @@ export function hasJoined(reader: StoreReader, name: string, key: string): boole
 export function siteKeyLines(reader: StoreReader, datacenter: string): readonly string[] {
   const hub = hubIn(reader)?.name;
   if (hub === undefined) return [];
-  const remove = inSentence(mobius('federation remove', {}, datacenter));
+  const remove = inSentence(mobius('federation remove', { replace: true }, datacenter));
   return [
     `The key of the site ${datacenter}, with which a copy of one of its servers can take its place at ${hub}. No rotation replaces it: if a server was stolen, run ${remove} in ${hub}, and invite the site again.`,
   ];
@@ -87,24 +88,30 @@ export async function keepMovedSites(
     await changeSecrets('keep-moved-sites', { formerHub });
 }
 
-interface RemovalDeps extends Needs<'store' | 'log' | 'datacenter'>, ChangesSecrets {
+interface RemovalDeps extends GrantsDeps, ChangesSecrets {
   /** Gives the shared secrets to the leader of another datacenter. Rejects if that does not answer. */
   readonly tell: (datacenter: string) => Promise<unknown>;
 }
 
 /** Plans the removal of a site on the leader of the primary, and carries it out unless `Plan` is set. */
-export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeRequest) {
+export async function removeSite(deps: RemovalDeps, { Name, Plan, Replace }: ChangeRequest) {
   const site = siteNamed(deps.store.view(), Name);
   if (site === undefined) throw new RpcError(`there is no site ${JSON.stringify(Name)}`);
   const { name, hub, key } = site;
   const isHub = hub === deps.datacenter;
-  const exported = isHub ? exportedNames(deps.store.view(), name).result : [];
-  const deletion = inSentence(mobius('intention delete', {}, `CALLER@${name}`, 'SERVICE'));
-  const stays = `The exports and intentions for ${name} stay, and would apply to a new site of that name: ${exported.join(', ')}. ${deletion} takes a permission away.`;
-  const prefixes = isHub ? sharesFor(deps.store.view(), name) : [];
-  const shared = `${name} keeps the keys that it has got, and a new site of that name would get them too: ${prefixes.map(({ prefix }) => prefix).join(', ')}. If one of them holds a password or the like, change that. "mobius kv unshare" ends a share.`;
-  // Only the hub has its exports and shares, and the plan must not depend on its answer.
-  const atHub = `${name} keeps the keys that it has got: if one holds a password or the like, change that. Its shares, exports and intentions stay, and would apply to a new site of that name. In ${hub}, "mobius kv shares", "mobius services exported-services" and "mobius intention list" show them.`;
+  const shares = isHub ? sharesFor(deps.store.view(), name) : [];
+  const prefixesOf = (all: typeof shares) => all.map(({ prefix }) => prefix).join(', ');
+  // Only the hub has its shares, and the plan must not depend on its answer.
+  const keys = `${name} keeps the keys that it has got${isHub ? `: ${prefixesOf(shares)}` : ''}. If one of them holds a password or the like, change that.`;
+  const byPattern = shares.filter(({ to }) =>
+    covers(deps.store.view(), { to: to.filter((one) => one !== name) }, name),
+  );
+  const patterns = `A new site of that name would get these keys, which are shared by a pattern: ${prefixesOf(byPattern)}. "mobius kv unshare" ends a share.`;
+  const isInFile = readInventory(deps.store.view())?.Sites.includes(name) === true;
+  const inFile = `The fleet's file has ${name}. Take it out, or the next "mobius apply" grants that name its access again.`;
+  const grants = Replace ? [] : listGrants(deps, name);
+  const ending = `The intentions, exports and shares for ${name} are deleted, also in other sites${grants.length > 0 ? `. Here these are ${listNames(grants)}` : ''}. To keep them for a successor of that name, add -replace.`;
+  const staying = `The intentions, exports and shares for ${name} stay, and apply to the next site of that name.`;
   const promote = inSentence(mobius('federation promote', {}, hub));
   const noReturn = `A new invitation would give ${name} the hub ${deps.datacenter}, which is the primary now, and not ${hub}. To bring it back to ${hub}, as with a new computer, you must first run ${promote}.`;
   const plan = ChangePlan.of({
@@ -112,18 +119,20 @@ export async function removeSite(deps: RemovalDeps, { Name, Plan }: ChangeReques
     Steps: [
       `${hub} closes the link of the untrusted site ${name}, and refuses its key from then on.`,
       `${hub} forgets the services and the certificate authority of ${name}.`,
+      Replace ? staying : ending,
       `${hub} keeps the backups that it has of ${name}. To bring the site back with its data and new secrets, invite it again, and give "mobius start" both -join and -restore.`,
     ],
     Warnings: [
-      exported.length > 0 && stays,
-      prefixes.length > 0 && shared,
-      !isHub && atHub,
+      (shares.length > 0 || !isHub) && keys,
+      !Replace && byPattern.length > 0 && patterns,
+      !Replace && isInFile && inFile,
       !isHub && noReturn,
     ].filter((one) => one !== false),
   });
   if (Plan) return plan;
   await deps.changeSecrets('set-site', { name, hub, key, removed: true });
   deps.log.info('a site was removed', { site: name });
+  if (!Replace) await endGrants(deps, name);
   if (isHub) return plan;
   const Progress = ChangeProgress.of({ Name: name, Phase: 'spreading', Unanswered: [hub] });
   return deps.tell(hub).then(

@@ -38,6 +38,7 @@ import { decode, encode } from '../../wire/msgpack/schema.ts';
 import { turnAway } from '../../world/join.ts';
 import type { ByteStream } from '../../world/world.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
+import { learnRemovedSites } from '../withdrawals/grants/removed-sites.ts';
 import { type EndDeps, PeeringStreams, type SiteLinkServer } from './end.ts';
 import { passToGateway } from './link-calls/exports.ts';
 import { OwnProblems } from './own-problems.ts';
@@ -164,8 +165,11 @@ export class SiteEnd implements SiteLinkServer {
 
   async #storeNews(news: HubNews, admitted: readonly string[]): Promise<void> {
     const { store, raftApply } = this.#deps;
+    if (hubIn(store.view())?.name !== this.#hub) return;
+    // This comes first, since a partner in the same news may be a new site of a removed name.
+    await learnRemovedSites(this.#deps, this.#hub, news.Removed);
     const before = hubIn(store.view());
-    if (before?.name !== this.#hub) return;
+    if (before === null) return;
     const hub = withNews(before, news);
     if (!sameValue(hub, before)) await writeHub(raftApply, hub);
     if (news.Tunnels === null) return;

@@ -4,12 +4,7 @@
  */
 
 import { SECOND_MS } from '../../base/time.ts';
-import {
-  digestOfLedger,
-  isInForce,
-  readLedger,
-  recordWithdrawals,
-} from '../../federation/withdrawals/ledger.ts';
+import { digestOfLedger, isInForce, readLedger } from '../../federation/withdrawals/ledger.ts';
 import type {
   LedgerExcerpt,
   LedgerExchange,
@@ -19,6 +14,7 @@ import type { RpcCaller } from '../../rpc/method.ts';
 import { WITHDRAWAL_EXCHANGE } from '../../rpc/methods/withdrawals.ts';
 import { within } from '../../world/within.ts';
 import type { Needs } from '../endpoints/deps.ts';
+import { type Enforcer, learnWithdrawals } from './grants/enforcing.ts';
 import type { HolderDeps } from './holders.ts';
 import { storesOwnRows } from './support.ts';
 
@@ -26,7 +22,9 @@ import { storesOwnRows } from './support.ts';
 const EXCERPT_SIZES = [0, 32, Number.MAX_SAFE_INTEGER];
 const ANSWER_LIMIT_MS = 30 * SECOND_MS;
 
-type LedgerDeps = HolderDeps & Needs<'lanMembers'>;
+export type LedgerDeps = HolderDeps &
+  Needs<'lanMembers' | 'connect' | 'endShare' | 'log'> &
+  Pick<Enforcer, 'store'>;
 
 export interface ExchangeDeps extends LedgerDeps {
   readonly rpc: RpcCaller;
@@ -69,5 +67,5 @@ async function take(deps: LedgerDeps, offered: readonly Withdrawal[]): Promise<v
       `${deps.datacenter} cannot store withdrawals while it has servers of Consul 1.8`,
     );
   }
-  await recordWithdrawals(deps.raftApply, deps.store.view(), entries);
+  await learnWithdrawals({ ...deps, isPrimary: () => deps.connect.primary }, entries);
 }

@@ -129,7 +129,7 @@ function entriesOf(
   return losses.flatMap(({ holder: { marks, untilMs } }) =>
     marks.map((Name): Withdrawal => {
       const UntilMs = Math.max(untilMs, AtMs + LISTED_MS);
-      return { Kind: 'certificates', Name, Origin, AtMs, UntilMs, IsRevived: false };
+      return { Kind: 'certificates', Name, Origin, AtMs, UntilMs, IsRevived: false, Detail: '' };
     }),
   );
 }

@@ -2,10 +2,12 @@
 
 import { ACLPolicy, ACLToken } from '../../model/acl/acl.ts';
 import { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
+import { ConfigEntryRequest, type ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
 import {
   type FederationState,
   FederationStateRequest,
 } from '../../model/federation/federation-state.ts';
+import { DirEntry } from '../../model/kv/kv.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import { decodeKeeping, encode } from '../../wire/msgpack/schema.ts';
 import { ValueSplitter } from '../../wire/rpc/values.ts';
@@ -23,6 +25,9 @@ export interface StateEdit {
   readonly policies?: Change<ACLPolicy>;
   readonly tokens?: Change<ACLToken>;
   readonly federationStates?: Change<FederationState>;
+  readonly configEntries?: Change<ConfigEntryRow>;
+  /** Replaces the value of one key, if the state has it. */
+  readonly key?: { readonly name: string; change(value: Uint8Array): Uint8Array };
 }
 
 interface EditedTable {
@@ -45,7 +50,7 @@ export async function* rewriteState(
     }
     if (expected === 'header') kept.push(bytes);
     else if (!tables.get(expected[0] ?? 0)?.taken.push(Buffer.from(bytes))) {
-      kept.push(expected, bytes);
+      kept.push(expected, expected[0] === COMMAND_TYPES.KVS ? editKey(bytes, edit) : bytes);
     }
     expected = 'type';
     splitter.expectByte();
@@ -64,6 +69,14 @@ export async function* rewriteState(
   for (const { records } of tables.values()) yield* records();
 }
 
+/** Only a record in which the name occurs is decoded. */
+function editKey(bytes: Buffer, { key }: StateEdit): Buffer {
+  if (key === undefined || !bytes.includes(key.name)) return bytes;
+  const entry = decodeKeeping(DirEntry, bytes);
+  if (entry.Key !== key.name || entry.Value === null) return bytes;
+  return Buffer.from(encode(DirEntry, { ...entry, Value: key.change(entry.Value) }));
+}
+
 function tablesOf(edit: StateEdit): ReadonlyMap<number, EditedTable> {
   const tables = new Map<number, EditedTable>();
   const add = <Row>(type: number, codec: Codec<Row>, change: Change<Row> | undefined): void => {
@@ -78,13 +91,21 @@ function tablesOf(edit: StateEdit): ReadonlyMap<number, EditedTable> {
     }
     tables.set(type, { taken, records });
   };
-  const { federationStates } = edit;
+  const { federationStates, configEntries } = edit;
+  const ofEntries: Change<ConfigEntryRequest> | undefined =
+    configEntries &&
+    ((requests) =>
+      configEntries(requests.map(({ Entry }) => Entry)).map((Entry) => ({
+        ...ConfigEntryRequest.zero(),
+        ...{ Kind: Entry.Kind, Entry },
+      })));
   const ofRequests: Change<FederationStateRequest> | undefined =
     federationStates &&
     ((requests) =>
       federationStates(requests.flatMap(({ State }) => State ?? [])).map((State) =>
         FederationStateRequest.of({ Op: 'upsert', State }),
       ));
+  add(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, ofEntries);
   add(COMMAND_TYPES.ACLPolicySet, ACLPolicy, edit.policies);
   add(COMMAND_TYPES.ACLTokenSet, ACLToken, edit.tokens);
   add(COMMAND_TYPES.FederationState, FederationStateRequest, ofRequests);

@@ -80,7 +80,7 @@ export const ROWS = {
     onSnapshotRestore: 'present-or-own',
     forgottenOn: 'new-authority',
   }),
-  /** The digests of token secrets that no restore may bring back. */
+  /** The digests of token secrets that no restore may bring back. Only older formats write them. */
   retiredSecrets: rows('members-retired-', TEXTS, {
     isSecret: false,
     triggersBackup: true,

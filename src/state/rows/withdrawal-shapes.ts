@@ -10,6 +10,7 @@ export const StoredWithdrawal = z.object({
   AtMs: z.number(),
   UntilMs: z.number(),
   IsRevived: z.boolean(),
+  Detail: z._default(z.string(), ''),
 });
 
 /** Who has got certificates for a service, and by which right. */

@@ -188,7 +188,7 @@ export interface Operations {
   'GET /v1/operator/federation/members': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['RecordedNode'])[] };
   'GET /v1/operator/federation/progress': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['ChangeProgress'] };
   'PUT /v1/operator/federation/promote': { values: { dc?: Text; name?: Text; plan?: Flag; force?: Flag }; body: null; reply: Schemas['ChangePlan'] };
-  'PUT /v1/operator/federation/remove': { values: { dc?: Text; name?: Text; plan?: Flag; 'delete-tokens'?: Flag }; body: null; reply: Schemas['ChangePlan'] };
+  'PUT /v1/operator/federation/remove': { values: { dc?: Text; name?: Text; plan?: Flag; 'delete-tokens'?: Flag; replace?: Flag }; body: null; reply: Schemas['ChangePlan'] };
   'PUT /v1/operator/federation/retire-address': { values: { dc?: Text; address?: Text; force?: Flag }; body: null; reply: Schemas['Retirement'] };
   'PUT /v1/operator/federation/rotate': { values: { dc?: Text; parts?: Text; datacenters?: Text; plan?: Flag }; body: null; reply: Schemas['RotationPlan'] };
   'GET /v1/operator/federation/rotation': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RotationProgress'] };
@@ -237,8 +237,8 @@ export interface Operations {
   'GET /v1/session/node/{node}': { values: { node: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['Session'])[] };
   'PUT /v1/session/renew/{id}': { values: { id: string; dc?: Text }; body: null; reply: readonly (Schemas['Session'])[] };
   'GET /v1/snapshot': { values: { dc?: Text; stale?: Flag }; body: null; reply: null };
-  'PUT /v1/snapshot': { values: { dc?: Text }; body: null; reply: null };
-  'PUT /v1/snapshot/plan': { values: { dc?: Text }; body: null; reply: Schemas['RestorePlan'] };
+  'PUT /v1/snapshot': { values: { dc?: Text; revive?: Text }; body: null; reply: null };
+  'PUT /v1/snapshot/plan': { values: { dc?: Text; revive?: Text }; body: null; reply: Schemas['RestorePlan'] };
   'GET /v1/status/leader': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: string };
   'GET /v1/status/peers': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (string)[] };
   'PUT /v1/txn': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: readonly (Schemas['TxnOpInput'] | null)[]; reply: Schemas['TxnResponseStored'] | Schemas['TxnReadResponseStored'] };
@@ -466,7 +466,7 @@ export interface Schemas {
   ResolvedExportedService: Readonly<{ Service: string; Consumers: Schemas['ResolvedConsumers'] }>;
   RestartNode: Readonly<{ Node: string; ID: string; Role: string; Status: string; Release: string; Run: string; Healthy: boolean }>;
   RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ChangedNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
-  RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
+  RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Withdrawn: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
   Retirement: Readonly<{ Known: boolean; Retired: boolean; Stranded: readonly (Schemas['MoveFollower'])[] | null }>;
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
   RotationPlan: Readonly<{ Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; NotReplaced: readonly (string)[] | null; Progress: Schemas['RotationProgress'] | null; ManagementToken: string }>;

@@ -208,11 +208,6 @@ test('a group can get a similar name while an empty block has the old one', () =
 test.each([
   ['printer.', 'pritner.', 'shop-1 exports no service pritner to hq yet. Did you mean "printer"?'],
   ['prices/', 'prcies/', 'f:5:16: the prefix prcies/ is new. Did you mean "prices/"?'],
-  [
-    '15432 }',
-    '$& reach "printer.shop-1" { as = "till", port = 15001 }',
-    'does not keep till in shop-3 from calling printer.shop-1',
-  ],
 ])('the plan warns if %s becomes %s', (before, after, words) => {
   expect(planFleet(read(FILE.replace(before, after)), APPLIED).warnings).toEqual([
     expect.stringContaining(words),

@@ -9,6 +9,7 @@ import * as expelling from '../../../src/federation/members/expelling.ts';
 import * as exposure from '../../../src/federation/members/exposure.ts';
 import { holderOf, invitedDatacenters } from '../../../src/federation/members/holders.ts';
 import * as records from '../../../src/federation/members/records.ts';
+import { retiredIn, retireSecrets } from '../../../src/federation/withdrawals/secrets.ts';
 import { fateOf } from '../../../src/state/rows/table.ts';
 import {
   authority,
@@ -120,12 +121,14 @@ describe('expulsions', () => {
 describe('tokens', () => {
   test('retired secrets are stored as digests, add up, and need no write if there are none', async () => {
     const stored = new Stored().founded();
-    await records.retireSecrets(stored.raftApply, []);
+    const { raftApply } = stored;
+    const writer = { store: { view: () => stored.view }, raftApply, clock: { now: () => 1 } };
+    await retireSecrets(writer, []);
     expect(stored.index).toBe(1);
-    await records.retireSecrets(stored.raftApply, ['a', 'b']);
-    await records.retireSecrets(stored.raftApply, ['c']);
-    expect(records.retiredIn(stored.view).toSorted()).toEqual(['a', 'b', 'c'].map(digest).sort());
-    expect(Object.keys(stored.records('members-retired-'))).toHaveLength(2);
+    await retireSecrets(writer, ['a', 'b']);
+    // As format 4 has stored them.
+    stored.record('members-retired-old', [digest('c')]);
+    expect(retiredIn(stored.view).toSorted()).toEqual(['a', 'b', 'c'].map(digest).sort());
   });
 
   test('only the marks of the named tokens are forgotten', async () => {

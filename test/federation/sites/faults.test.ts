@@ -23,7 +23,7 @@ import { NOON_MS } from '../../server/shares/datacenter.ts';
 import { endOf, Leader } from '../../server/sites/leader.ts';
 
 const INVITE =
-  'run "mobius federation invite -untrusted shop" there, after "mobius federation remove shop" if it still lists this site. To keep the data of this site, run "mobius backup now" here. Then stop the site, move its data directory away, and run "mobius start -join=INVITATION -restore=DIRECTORY -node=NODE", with the directory backups in the old one, the same node name, and its -config-file if it has any. Its tokens end with that, and its backups need a new recovery key to be copied again.';
+  'run "mobius federation invite -untrusted shop" there, after "mobius federation remove -replace shop" if it still lists this site. To keep the data of this site, run "mobius backup now" here. Then stop the site, move its data directory away, and run "mobius start -join=INVITATION -restore=DIRECTORY -node=NODE", with the directory backups in the old one, the same node name, and its -config-file if it has any. Its tokens end with that, and its backups need a new recovery key to be copied again.';
 const refused = (why: Parameters<typeof refusalFault>[2]) => refusalFault('shop', 'hub', why);
 const dialed = (error: unknown) => dialFault('shop', 'hub', '10.0.0.1:8443', error);
 const OFFLINE = offlineFault('shop');
@@ -34,13 +34,13 @@ test.each<[string, LinkFault, string, string]>([
     'site.offline',
     OFFLINE,
     'The site shop is offline.',
-    'If it should run, "mobius federation sites" on one of its servers says why it cannot dial. If it is lost or stolen, run "mobius federation remove shop".',
+    'If it should run, "mobius federation sites" on one of its servers says why it cannot dial. If it is lost or stolen, run "mobius federation remove -replace shop".',
   ],
   [
     'site.copy',
     rivalFault('shop'),
     'Two hosts dial with the key of the site shop. The second one is refused while the first answers.',
-    'Stop the host that was started from an image or a backup. If you know of none, the key was stolen: run "mobius federation remove shop", and invite the site again.',
+    'Stop the host that was started from an image or a backup. If you know of none, the key was stolen: run "mobius federation remove -replace shop", and invite the site again.',
   ],
   ['site.removed', refused('removed'), 'hub has removed this site.', `To join again, ${INVITE}`],
   [
@@ -53,7 +53,7 @@ test.each<[string, LinkFault, string, string]>([
     'site.copy',
     refused('busy'),
     'hub has a working link to another host with the key of this site.',
-    'If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run "mobius federation remove shop" in hub, and invite the site again.',
+    'If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run "mobius federation remove -replace shop" in hub, and invite the site again.',
   ],
   [
     'site.not-taken',

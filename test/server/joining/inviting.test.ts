@@ -104,7 +104,7 @@ describe('a name', () => {
     [
       'datacenter',
       'shop',
-      'the federation has an untrusted site named shop. To replace it, run "mobius federation remove shop" first',
+      'the federation has an untrusted site named shop. To replace it, run "mobius federation remove -replace shop" first',
     ],
   ] as const)('is free for a %s unless something running has it: %s', (kind, name, expected) => {
     const east = leader()

@@ -1,6 +1,7 @@
 /** What the leader removes of expelled and replaced nodes, and what it must leave alone. */
 
 import { describe, expect, test } from 'vitest';
+import { retiredIn } from '../../../src/federation/withdrawals/secrets.ts';
 import type { ACLToken } from '../../../src/model/acl/acl.ts';
 import type { Expulsion } from '../../../src/model/federation/membership.ts';
 import * as clearing from '../../../src/server/members/clearing.ts';
@@ -134,10 +135,7 @@ describe('the leader', () => {
   test('of a secondary deletes a local token, and retires its secret', async () => {
     const east = new Leader().expelled(WEB).tokens(token('a', AGENT, { Local: true }));
     await clearing.clearExpelled(east.members(SECONDARY));
-    expect([east.accessors, Object.values(east.records('members-retired-'))]).toEqual([
-      [],
-      [[digest('secret-a')]],
-    ]);
+    expect([east.accessors, retiredIn(east.view)]).toEqual([[], [digest('secret-a')]]);
   });
 
   test('removes only the catalog entries that block a running member', async () => {

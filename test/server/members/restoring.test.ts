@@ -133,6 +133,7 @@ describe('the plan', () => {
       Datacenter: 'east',
       Changes: [{ Kind, Returning: 1, Changed: 1, Lost: 1, ...names }],
       Kept: [],
+      Withdrawn: [],
       Warnings: [OF_PRIMARY],
     });
   });
@@ -198,6 +199,7 @@ describe('the plan', () => {
       Datacenter: 'east',
       Changes: [RestoreChange.of({ Kind: 'tokens', Lost: 1, LostNames: ['global ()'] })],
       Kept: [],
+      Withdrawn: [],
       Warnings: [
         'The snapshot is of a secondary, so only what that had replicated is restored.',
         'No keys are restored, and these replicas then go back to the keys and values of east. First save them there with "mobius kv export PREFIX": "a/" in west.',

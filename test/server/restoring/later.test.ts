@@ -6,13 +6,10 @@ import { writeCharter } from '../../../src/federation/charter/charter.ts';
 import { NodeFolder, writeNodeRecord } from '../../../src/federation/joining/node-folder.ts';
 import { found as foundNode } from '../../../src/federation/joining/setup.ts';
 import { digestOf } from '../../../src/federation/members/digest.ts';
-import {
-  expulsionsIn,
-  retiredIn,
-  writeExpulsion,
-} from '../../../src/federation/members/records.ts';
+import { expulsionsIn, writeExpulsion } from '../../../src/federation/members/records.ts';
 import type { SharedSecrets } from '../../../src/federation/secrets/shared-secrets.ts';
 import { sitesIn } from '../../../src/federation/sites/records.ts';
+import { retiredIn } from '../../../src/federation/withdrawals/secrets.ts';
 import type { PresentFederation } from '../../../src/model/federation/restore.ts';
 import type { Draft } from '../../../src/server/restoring/draft.ts';
 import type { FoundBackup } from '../../../src/server/restoring/finding/found.ts';
@@ -47,7 +44,13 @@ const NOTHING: LaterSearch = { state: undefined, unread: [] };
 const UNREAD = 'What may show later changes could not be read';
 
 function search(more: Partial<LaterState>, unread: readonly string[] = []): LaterSearch {
-  const empty = { secrets: { datacenters: [] }, expulsions: [], removed: [] };
+  const empty = {
+    secrets: { datacenters: [] },
+    expulsions: [],
+    removed: [],
+    withdrawals: [],
+    historyRules: [],
+  };
   return { state: { name: 'later', ...empty, ...more }, unread };
 }
 

@@ -3,12 +3,9 @@
 import { describe, expect, test } from 'vitest';
 import { charterIn, storedCharter, writeCharter } from '../../../src/federation/charter/charter.ts';
 import { digestOf } from '../../../src/federation/members/digest.ts';
-import {
-  expulsionsIn,
-  retiredIn,
-  writeExpulsion,
-} from '../../../src/federation/members/records.ts';
+import { expulsionsIn, writeExpulsion } from '../../../src/federation/members/records.ts';
 import { sharedSecretsIn } from '../../../src/federation/secrets/shared-secrets.ts';
+import { retiredIn } from '../../../src/federation/withdrawals/secrets.ts';
 import { ACLRole, ACLRoleBatchSetRequest } from '../../../src/model/acl/acl.ts';
 import { FederationState } from '../../../src/model/federation/federation-state.ts';
 import { PresentFederation } from '../../../src/model/federation/restore.ts';

@@ -74,7 +74,7 @@ describe('the records', () => {
 
 describe('an invitation', () => {
   const TAKEN =
-    'the federation has an untrusted site named shop. To replace it, run "mobius federation remove shop" first';
+    'the federation has an untrusted site named shop. To replace it, run "mobius federation remove -replace shop" first';
   const ANOTHER = 'choose another name for the site';
 
   test.each([
@@ -118,7 +118,7 @@ describe('an invitation', () => {
 test('only the plans in a site say that no rotation replaces its key', () => {
   expect(siteKeyLines(new Leader().view, 'hub')).toEqual([]);
   expect(siteKeyLines(new Leader('shop').isSite().view, 'shop')).toEqual([
-    'The key of the site shop, with which a copy of one of its servers can take its place at hub. No rotation replaces it: if a server was stolen, run "mobius federation remove shop" in hub, and invite the site again.',
+    'The key of the site shop, with which a copy of one of its servers can take its place at hub. No rotation replaces it: if a server was stolen, run "mobius federation remove -replace shop" in hub, and invite the site again.',
   ]);
 });
 
@@ -146,6 +146,7 @@ describe('the removal of a site', () => {
       Steps: [
         'west closes the link of the untrusted site far, and refuses its key from then on.',
         'west forgets the services and the certificate authority of far.',
+        expect.stringContaining('The intentions, exports and shares for far are deleted'),
         expect.stringMatching(
           /^west keeps the backups that it has of far\..* -join and -restore\.$/,
         ),
@@ -154,20 +155,24 @@ describe('the removal of a site', () => {
     expect(done).toEqual([]);
   });
 
-  test('warns of the exports and shared keys that a new site of that name would get', async () => {
+  test('ends its exports, and warns of the keys that it has and that a pattern shares', async () => {
     const hub = hubOfSites().exports({ api: 'shop', db: 'plant', web: 'shop' });
-    hub.shares(share('p/', '*'), share('q/'), share('r/', 'plant'));
-    expect((await removing(hub, { Name: 'shop' })).plan.Warnings).toEqual([
-      'The exports and intentions for shop stay, and would apply to a new site of that name: api, web. "mobius intention delete CALLER@shop SERVICE" takes a permission away.',
-      'shop keeps the keys that it has got, and a new site of that name would get them too: p/, q/. If one of them holds a password or the like, change that. "mobius kv unshare" ends a share.',
+    hub.shares(share('p/', 'sh*'), share('q/'), share('r/', 'plant'));
+    const { plan } = await removing(hub, { Name: 'shop', Plan: true });
+    expect(plan.Steps[2]).toBe(
+      'The intentions, exports and shares for shop are deleted, also in other sites. Here these are the export of api to shop, the export of web to shop and the share of q/ to shop. To keep them for a successor of that name, add -replace.',
+    );
+    expect(plan.Warnings).toEqual([
+      'shop keeps the keys that it has got: p/, q/. If one of them holds a password or the like, change that.',
+      'A new site of that name would get these keys, which are shared by a pattern: p/. "mobius kv unshare" ends a share.',
     ]);
     expect((await removing(hubOfSites(), { Name: 'shop' })).plan.Warnings).toEqual([]);
   });
 
-  test('of another hub says where to look for what stays, and lists nothing of its own', async () => {
-    const primary = hubOfSites().exports({ web: 'far' }).shares(share('p/', '*'));
+  test('of another hub lists no keys of its own', async () => {
+    const primary = hubOfSites().shares(share('p/', '*'));
     expect((await removing(primary, { Name: 'far' })).plan.Warnings).toEqual([
-      'far keeps the keys that it has got: if one holds a password or the like, change that. Its shares, exports and intentions stay, and would apply to a new site of that name. In west, "mobius kv shares", "mobius services exported-services" and "mobius intention list" show them.',
+      'far keeps the keys that it has got. If one of them holds a password or the like, change that.',
       expect.stringMatching(
         /would give far the hub hub.*first run "mobius federation promote west"/,
       ),

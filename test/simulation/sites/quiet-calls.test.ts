@@ -139,6 +139,8 @@ test('calls between a hub and a site', LONG, async () => {
   await scene.serve(hub, 5432);
   await shows(scene);
 
+  // An operator's intention outlasts the last instance.
+  await atShop('intention create -replace office@hub printer');
   await atShop('expose -remove printer');
   const token = await scene.tokenOf(shop);
   const atSite = { on: shop, token, values: { PORT: '631' } };
@@ -165,6 +167,7 @@ test('calls within a federation', LONG, async () => {
   await scene.reaches(hub, 15_432, west);
   await shows(scene);
 
+  await scene.run(hub, 'intention create -replace till stock');
   await scene.run(west, 'expose -remove stock');
   const gone = await shows(scene, OUTAGE, 'calls.no-instance:till:stock@hub');
   expect((await scene.run(hub, 'reach')).text).toContain(gone?.Cause);
@@ -288,7 +291,7 @@ test('an hour of deployments and restarts that go well leaves no problem', LONG,
   const deploy = async () => {
     await scene.run(hub, 'expose -remove stock');
     await simulation.run(5 * SECOND_MS);
-    await scene.run(hub, 'expose stock 5432');
+    await scene.run(hub, 'expose -allow=till@shop stock 5432');
   };
   const restart = (host: InvitedHost, port: number) => async () => {
     await host.stop();

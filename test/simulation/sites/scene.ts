@@ -84,7 +84,8 @@ export class SiteScene {
 
   /** Runs a command line on a host, and returns its exit code and all that it has printed. */
   async run(at: InvitedHost, line: string, token = this.token) {
-    const connect = (): CommandClient => commandClient(at.client(token));
+    const connect = (): CommandClient =>
+      commandClient(at.client(token, { readsChunks: line.startsWith('snapshot') }));
     const terminal = { ...createMemoryTerminal(), connect };
     const running = runCommandLine('mobius', commandsIn(at.host.world), line.split(' '), terminal);
     const exit = await this.simulation.settle(running, PATIENCE_MS);

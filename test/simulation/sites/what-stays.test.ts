@@ -17,7 +17,7 @@ const LONG = { timeout: 600_000 };
 test('the plans of expel and rotate in a site name the key of that site', LONG, async () => {
   const scene = await SiteScene.of(1);
   const shop = await scene.site('shop');
-  const remedy = expect.stringContaining('run "mobius federation remove shop" in hub');
+  const remedy = expect.stringContaining('run "mobius federation remove -replace shop" in hub');
   await scene.eventually(async () => {
     expect((await scene.own(shop, 'PUT', `${PATH}/rotate?plan`)).NotReplaced).toContainEqual(
       remedy,

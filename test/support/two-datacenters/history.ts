@@ -47,7 +47,7 @@ export async function savedAt(
   server: string,
 ): Promise<() => Promise<unknown>> {
   const { snapshots } = sites.agent(server).running?.context ?? expect.fail(`${server} is down`);
-  const request = { Datacenter: 'dc1', Token: ROOT, AllowStale: false };
+  const request = { Datacenter: 'dc1', Token: ROOT, AllowStale: false, Revive: [] };
   const pieces: Uint8Array[] = [];
   const save = async () => {
     const { archive } = await snapshots.exchange({ ...request, Op: SNAPSHOT_SAVE }, inTurn([]));

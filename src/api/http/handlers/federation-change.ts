@@ -55,7 +55,11 @@ export const FEDERATION_CHANGE_ROUTES = routesOf({
   'PUT /v1/operator/federation/remove': {
     ...CHANGE,
     says: 'Removes a datacenter or an untrusted site from the federation.',
-    parameters: { ...CHANGE.parameters, 'delete-tokens': flag('Also delete its tokens.') },
+    parameters: {
+      ...CHANGE.parameters,
+      'delete-tokens': flag('Also delete its tokens.'),
+      replace: flag('Keep the grants of a site for its successor.'),
+    },
     rpc: method.OPERATOR_REMOVE,
     handler: (http, context) => change(method.OPERATOR_REMOVE, http, context),
   },
@@ -115,6 +119,7 @@ async function change(
     Name,
     Plan: isSet(http, 'plan'),
     DeleteTokens: isSet(http, 'delete-tokens'),
+    Replace: isSet(http, 'replace'),
   });
   const plan = await context.rpc.call(asked, request, http.signal);
   const answer = jsonAnswer(planJson.text(plan));

@@ -16,7 +16,12 @@ import type { HttpContext } from '../context.ts';
 import { emptyAnswer, type HttpAnswer, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { metaHeaders, written } from '../options.ts';
-import { ASK, DC } from '../parameters.ts';
+import { ASK, DC, text } from '../parameters.ts';
+
+const RESTORE = {
+  ...DC,
+  revive: text('The later withdrawals to take back, with commas between them, or `all`.'),
+};
 
 export const SNAPSHOT_ROUTES = routesOf({
   'GET /v1/snapshot': {
@@ -24,44 +29,46 @@ export const SNAPSHOT_ROUTES = routesOf({
     effect: SAVES_SNAPSHOT.effect,
     parameters: { ...DC, stale: ASK.stale },
     reply: 'application/x-gzip',
-    handler: snapshot,
+    handler: save,
   },
   'PUT /v1/snapshot': {
-    says: 'Replaces the state of a datacenter by that of an archive.',
+    says: 'Replaces the state of a datacenter by that of an archive. If rights stay withdrawn, the answer lists them in `Withdrawn`.',
     effect: RESTORES_SNAPSHOT.effect,
-    parameters: DC,
+    parameters: RESTORE,
     body: 'application/octet-stream',
-    handler: snapshot,
+    handler: (http, context) => upload(SNAPSHOT_RESTORE, http, context),
   },
   // Not a parameter of the restore, which Consul would ignore.
   'PUT /v1/snapshot/plan': {
     says: 'Shows what a restore of the archive would change.',
     effect: ONLY_READS,
-    parameters: DC,
+    parameters: RESTORE,
     body: 'application/octet-stream',
     reply: jsonOf(RestorePlan),
-    handler: plan,
+    handler: (http, context) => upload(SNAPSHOT_PLAN, http, context),
   },
 });
 
-async function plan(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
-  const request = SnapshotRequest.of({ ...written(http, context), Op: SNAPSHOT_PLAN });
+/** Hands the archive of the request to the servers, and answers with their JSON, if they send any. */
+async function upload(Op: number, http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+  const request = SnapshotRequest.of({
+    ...written(http, context),
+    AllowStale: Op === SNAPSHOT_RESTORE && http.query.has('stale'),
+    Op,
+    Revive: http.query.get('revive').split(',').filter(Boolean),
+  });
   const { archive } = await context.snapshots.exchange(request, http.chunks(), new OwnCall(http));
   const pieces: Uint8Array[] = [];
   for await (const piece of archive) pieces.push(piece);
-  return jsonAnswer(Buffer.concat(pieces).toString('utf8'));
+  return pieces.length === 0 ? emptyAnswer() : jsonAnswer(Buffer.concat(pieces).toString('utf8'));
 }
 
-async function snapshot(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
+async function save(http: HttpRequest, context: HttpContext): Promise<HttpAnswer> {
   const request = SnapshotRequest.of({
     ...written(http, context),
     AllowStale: http.query.has('stale'),
-    Op: http.method === 'PUT' ? SNAPSHOT_RESTORE : SNAPSHOT_SAVE,
+    Op: SNAPSHOT_SAVE,
   });
-  if (http.method === 'PUT') {
-    await context.snapshots.exchange(request, http.chunks(), new OwnCall(http));
-    return emptyAnswer();
-  }
   const { response, archive } = await context.snapshots.exchange(
     request,
     NO_ARCHIVE,

@@ -18,7 +18,7 @@ function inviteAgain(site: string): Remedy {
     restore: blank('DIRECTORY'),
     node: blank('NODE'),
   });
-  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', {}, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one, the same node name, and its -config-file if it has any. Its tokens end with that, and its backups need a new recovery key to be copied again.`;
+  return advice`run ${mobius('federation invite', { untrusted: true }, site)} there, after ${mobius('federation remove', { replace: true }, site)} if it still lists this site. To keep the data of this site, run ${mobius('backup now')} here. Then stop the site, move its data directory away, and run ${start}, with the directory backups in the old one, the same node name, and its -config-file if it has any. Its tokens end with that, and its backups need a new recovery key to be copied again.`;
 }
 
 export const SITE_PROBLEMS = {
@@ -29,7 +29,7 @@ export const SITE_PROBLEMS = {
     heeds: 'nothing',
     cause: ({ peer }) => `The site ${peer} is offline.`,
     remedy: ({ peer }) =>
-      advice`If it should run, ${mobius('federation sites')} on one of its servers says why it cannot dial. If it is lost or stolen, run ${mobius('federation remove', {}, peer)}.`,
+      advice`If it should run, ${mobius('federation sites')} on one of its servers says why it cannot dial. If it is lost or stolen, run ${mobius('federation remove', { replace: true }, peer)}.`,
   }),
   'site.let-in': problem({
     ...OF_SITE,
@@ -54,8 +54,8 @@ export const SITE_PROBLEMS = {
         : `${peer} has a working link to another host with the key of this site.`,
     remedy: ({ datacenter, peer }) =>
       datacenter === ''
-        ? advice`Stop the host that was started from an image or a backup. If you know of none, the key was stolen: run ${mobius('federation remove', {}, peer)}, and invite the site again.`
-        : advice`If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run ${mobius('federation remove', {}, datacenter)} in ${peer}, and invite the site again.`,
+        ? advice`Stop the host that was started from an image or a backup. If you know of none, the key was stolen: run ${mobius('federation remove', { replace: true }, peer)}, and invite the site again.`
+        : advice`If that lasts, stop the host that was started from an image or a backup. That may be the other host, if it dialed while this one was off. If you know of no copy, the key was stolen: run ${mobius('federation remove', { replace: true }, datacenter)} in ${peer}, and invite the site again.`,
   }),
   'site.unreported': problem({
     ...OF_SITE,

@@ -1,0 +1,63 @@
+/**
+ * Keeps `start -restore` from reviving what was withdrawn after its backup. The other datacenters and a
+ * later backup have the ledger, and a later backup also the erasures and exclusions of the history.
+ */
+
+import { isInForce } from '../../federation/withdrawals/ledger.ts';
+import type { PresentFederation } from '../../model/federation/restore.ts';
+import { writeRecord } from '../../state/fsm/write-row.ts';
+import { ROWS } from '../../state/rows/table.ts';
+import { checkedRow } from '../../state/store/read/checked-record.ts';
+import { systemMetadata } from '../../state/store/read/small-tables.ts';
+import { silentLog } from '../../world/log/log.ts';
+import { shareChanges } from '../shares/owner.ts';
+import { learnWithdrawals } from '../withdrawals/grants/enforcing.ts';
+import type { Draft } from './draft.ts';
+import { type LaterState, listed } from './later.ts';
+
+/** Resolves with notes for the operator. */
+export async function keepWithdrawals(
+  draft: Draft,
+  datacenter: string,
+  answers: readonly PresentFederation[],
+  later: LaterState | undefined,
+): Promise<readonly string[]> {
+  const { store, raftApply, clock } = draft;
+  const ledgers = [...answers.map(({ Withdrawals }) => Withdrawals), later?.withdrawals ?? []];
+  // Only the latest entry for a right counts, since it may have been granted again.
+  const latest = new Map(
+    ledgers
+      .flat()
+      .filter((one) => isInForce(one, clock.now()))
+      .sort((one, other) => one.AtMs - other.AtMs)
+      .map((one) => [`${one.Kind} ${one.Name}`, one]),
+  );
+  const endShare = shareChanges({ datacenter, store, raftApply }).end;
+  // A secondary corrects its copies too, since it answers before it has replicated.
+  const enforcer = {
+    store,
+    raftApply,
+    datacenter,
+    endShare,
+    isPrimary: () => true,
+    log: silentLog,
+  };
+  const ended = await learnWithdrawals(enforcer, [...latest.values()]);
+  const rules = await keepHistoryRules(draft, later);
+  return [
+    ended.length > 0 &&
+      `These were withdrawn after the backup, and are not brought back: ${listed(ended.map(({ title }) => title))}`,
+    rules > 0 && `The erasures and exclusions of the history stay as they are in ${later?.name}`,
+  ].filter((note) => note !== false);
+}
+
+async function keepHistoryRules({ store, raftApply }: Draft, later: LaterState | undefined) {
+  const changed = (later?.historyRules ?? []).filter(
+    ({ Key, Value }) => systemMetadata(store.view(), Key).result?.Value !== Value,
+  );
+  for (const row of changed) {
+    const id = row.Key.slice(ROWS.historyRules.prefix.length);
+    await writeRecord(raftApply, ROWS.historyRules.at(id), checkedRow(row, ROWS.historyRules));
+  }
+  return changed.length;
+}

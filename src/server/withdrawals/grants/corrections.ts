@@ -1,0 +1,316 @@
+/**
+ * Finds what a state must lose to heed entries of the ledger. The state is a snapshot that is being
+ * restored, or the store of a datacenter that has missed these withdrawals. Nothing is written here:
+ * `restoring.ts` edits a snapshot by the result, and `enforcing.ts` a store.
+ */
+
+import { ANONYMOUS_ACCESSOR } from '../../../acl/builtin.ts';
+import { sameValue } from '../../../base/same-value.ts';
+import { SECOND_MS } from '../../../base/time.ts';
+import { REPLICATED_TOKENS } from '../../../federation/replication/acl.ts';
+import { withoutIds } from '../../../federation/sites/peer-callers.ts';
+import { isLinked } from '../../../federation/sites/records.ts';
+import type { ACLPolicy, ACLToken } from '../../../model/acl/acl.ts';
+import { purposeOf } from '../../../model/acl/token-purpose.ts';
+import {
+  type ConfigEntryRow,
+  configEntryRow,
+  EXPORTED_SERVICES,
+} from '../../../model/config-entry/config-entry.ts';
+import {
+  EXPORTS_NAME,
+  ExportedServicesEntry,
+} from '../../../model/config-entry/exported-services.ts';
+import { isHttpLike } from '../../../model/discovery-chain/protocol.ts';
+import type { Inventory } from '../../../model/fleet/keys.ts';
+import { objectKey } from '../../../model/fleet/objects.ts';
+import { addSuspended, withEnded } from '../../../model/fleet/suspensions.ts';
+import { callerText, isSameCaller } from '../../../model/intention/caller.ts';
+import { ServiceIntentions, SourceIntention } from '../../../model/intention/intention.ts';
+import type { Withdrawal, WithdrawalKind } from '../../../model/withdrawals/withdrawal.ts';
+import { policyByName, tokenByAccessor } from '../../../state/store/read/acl.ts';
+import { protocolOfService } from '../../../state/store/read/discovery-chain.ts';
+import { SERVICE_INTENTIONS } from '../../../state/store/read/intentions.ts';
+import { peeringByName } from '../../../state/store/read/peering.ts';
+import { configEntries, configEntry } from '../../../state/store/read/small-tables.ts';
+import { aclTokensTable } from '../../../state/store/tables.ts';
+import type { StoreReader } from '../../../state/store/view.ts';
+import { decodeKeeping, encode, tryDecode } from '../../../wire/msgpack/schema.ts';
+import type { GoTime } from '../../../wire/msgpack/time.ts';
+import { preparedEntry } from '../../endpoints/config-entry-write.ts';
+import { readableShares } from '../../shares/records.ts';
+import { readMeshId, readParts, siteName, tokenName } from './names.ts';
+
+/** One right that the state has, and must lose. */
+export interface Withheld {
+  readonly entry: Withdrawal;
+  /** As the operator reads it, such as `the intention till@shop => db`. */
+  readonly title: string;
+  /** What `-revive` must name to bring it back. Empty if nothing does. */
+  readonly handle: string;
+}
+
+/** A config entry of the state, if it has one, and what replaces it, if anything. */
+export interface EntryCorrection {
+  readonly before: ConfigEntryRow | null;
+  readonly after: ConfigEntryRow | null;
+}
+
+export interface Corrections {
+  readonly tokens: readonly ACLToken[];
+  readonly policies: readonly ACLPolicy[];
+  readonly entries: readonly EntryCorrection[];
+  readonly shares: readonly { readonly prefix: string; readonly to: readonly string[] }[];
+  /** Corrects the inventory of the state's fleet. Absent if none needs that. */
+  readonly inventory: ((before: Inventory) => Inventory) | undefined;
+  readonly withheld: readonly Withheld[];
+}
+
+export interface Corrected {
+  readonly reader: StoreReader;
+  readonly datacenter: string;
+  /** Whether the intentions, permits and global tokens are corrected too, which a secondary only copies. */
+  readonly hasGlobals: boolean;
+  /** `snapshot restore` keeps the present shares, so those of its snapshot are not listed. */
+  readonly omitsShares?: boolean;
+}
+
+export function toUnixMs({ unixSeconds }: GoTime): number {
+  return unixSeconds * SECOND_MS;
+}
+
+/** When the data of this state were begun; 0 without ACLs. No restore changes that time. */
+export function readFoundingMs(reader: StoreReader): number {
+  const anonymous = tokenByAccessor(reader, ANONYMOUS_ACCESSOR).result;
+  return anonymous === null ? 0 : toUnixMs(anonymous.CreateTime);
+}
+
+/** Each export as its service and its peer. */
+export function readExports(reader: StoreReader): readonly (readonly string[])[] {
+  const row = configEntry(reader, EXPORTED_SERVICES, EXPORTS_NAME).result;
+  const services = row ? (decodeKeeping(ExportedServicesEntry, row.body).Services ?? []) : [];
+  return services.flatMap(({ Name, Consumers }) =>
+    (Consumers ?? []).map(({ Peer }) => [Name, Peer]),
+  );
+}
+
+export function findCorrections(state: Corrected, ledger: readonly Withdrawal[]): Corrections {
+  return new Search(state, ledger).run();
+}
+
+class Search {
+  readonly #state: Corrected;
+  readonly #standing: readonly Withdrawal[];
+  readonly #removals: ReadonlyMap<string, Withdrawal>;
+  readonly #suspensions: readonly (readonly [Withdrawal, readonly string[]])[];
+  readonly #withheld: Withheld[] = [];
+  /** What removed and suspended sites lose, by the keys of the inventory's objects. */
+  readonly #ended = new Map<string, string[]>();
+
+  constructor(state: Corrected, ledger: readonly Withdrawal[]) {
+    this.#state = state;
+    this.#standing = ledger.filter(({ IsRevived }) => !IsRevived);
+    // Data that are younger than a removal can only mean a later site of that name.
+    const foundedMs = readFoundingMs(state.reader);
+    const removals = this.#ofKind('site').filter(({ AtMs }) => AtMs >= foundedMs);
+    this.#removals = new Map(removals.map((one) => [one.Name, one]));
+    this.#suspensions = this.#named('suspension', state.datacenter);
+  }
+
+  run(): Corrections {
+    const policies = this.#findPermits();
+    const tokens = this.#findTokens(policies);
+    const entries = [...this.#findIntentions(), ...this.#findExports()];
+    const shares = this.#findShares();
+    const suspended = this.#suspensions.map(([entry, [site = '']]) => {
+      this.#withhold(entry, `the suspension of ${site}`, site);
+      return site;
+    });
+    const inventory =
+      suspended.length + this.#ended.size === 0
+        ? undefined
+        : (before: Inventory) => withEnded(addSuspended(before, suspended), this.#ended);
+    return { tokens, policies, entries, shares, inventory, withheld: this.#withheld };
+  }
+
+  #ofKind(kind: WithdrawalKind): readonly Withdrawal[] {
+    return this.#standing.filter(({ Kind }) => Kind === kind);
+  }
+
+  /** The entries of a kind that apply in `scope`, each with the parts of its name. */
+  #named(kind: WithdrawalKind, scope: string) {
+    return this.#ofKind(kind).flatMap((entry) => {
+      const parts = readParts(entry, scope);
+      return parts === undefined ? [] : [[entry, parts] as const];
+    });
+  }
+
+  #withhold(entry: Withdrawal, title: string, handle: string): void {
+    this.#withheld.push({ entry, title, handle: entry.Kind === 'site' ? '' : handle });
+  }
+
+  /** A cluster peer may have the name of a former site. */
+  #findRemoval(peer: string): Withdrawal | undefined {
+    const removal =
+      peer && this.#removals.size > 0 ? this.#removals.get(siteName(peer)) : undefined;
+    const peering = removal && peeringByName(this.#state.reader, peer);
+    return peering && !isLinked(peering) ? undefined : removal;
+  }
+
+  /** `apply` must not take these losses for changes by hand. */
+  #noteEnded(site: string, key: string, item: string): void {
+    const isSuspended = this.#suspensions.some(([, [name]]) => name === site);
+    if (!isSuspended && this.#findRemoval(site) === undefined) return;
+    const items = this.#ended.get(key) ?? [];
+    items.push(item);
+    this.#ended.set(key, items);
+  }
+
+  #findPermits(): readonly ACLPolicy[] {
+    const { reader, hasGlobals } = this.#state;
+    return (hasGlobals ? this.#named('permit', readMeshId(reader)) : []).flatMap(
+      ([entry, [name]]) => {
+        const policy = policyByName(reader, name ?? '').result;
+        if (policy !== null) this.#withhold(entry, `the permit "${policy.Description}"`, '');
+        return policy ?? [];
+      },
+    );
+  }
+
+  #findTokens(permits: readonly ACLPolicy[]): readonly ACLToken[] {
+    const { reader, hasGlobals } = this.#state;
+    const deleted = new Map(this.#ofKind('token').map((one) => [one.Name, one]));
+    if (deleted.size + permits.length === 0) return [];
+    const purposes = new Set(permits.map(({ Description }) => Description));
+    return reader.scan(aclTokensTable, '').filter((token) => {
+      const entry = token.Local || hasGlobals ? deleted.get(tokenName(token)) : undefined;
+      if (entry)
+        this.#withhold(entry, `the token ${REPLICATED_TOKENS.title(token)}`, token.AccessorID);
+      return entry !== undefined || purposes.has(purposeOf(token));
+    });
+  }
+
+  #findIntentions(): readonly EntryCorrection[] {
+    const { reader, hasGlobals } = this.#state;
+    if (!hasGlobals) return [];
+    const rules = new Map<string, (readonly [Withdrawal, readonly string[]])[]>();
+    for (const [entry, [service = '', ...caller]] of this.#named('intention', readMeshId(reader)))
+      rules.set(service, [...(rules.get(service) ?? []), [entry, caller]]);
+    const stored =
+      this.#removals.size === 0 ? [] : configEntries(reader, SERVICE_INTENTIONS).result;
+    const services = new Set([...rules.keys(), ...stored.map(({ Name }) => Name)]);
+    return [...services].flatMap((service) =>
+      this.#correctService(service, rules.get(service) ?? []),
+    );
+  }
+
+  /** A denial always stays, also that of a removed site. */
+  #correctService(service: string, rules: readonly (readonly [Withdrawal, readonly string[]])[]) {
+    const before = configEntry(this.#state.reader, SERVICE_INTENTIONS, service).result;
+    // The rules of an entry that is spelled in another way are for another service.
+    if (before !== null && before.Name !== service) return [];
+    const config = before
+      ? decodeKeeping(ServiceIntentions, before.body)
+      : ServiceIntentions.of({ Kind: SERVICE_INTENTIONS, Name: service });
+    const count = this.#withheld.length;
+    const withhold = (entry: Withdrawal, source: SourceIntention, what: string): void => {
+      const caller = callerText(source);
+      this.#withhold(entry, `the ${what} ${caller} => ${service}`, `${caller}:${service}`);
+      this.#noteEnded(source.Peer, objectKey({ kind: 'intentions', name: service }), caller);
+    };
+    let sources = (config.Sources ?? []).filter((source) => {
+      const removal = source.Action === 'deny' ? undefined : this.#findRemoval(source.Peer);
+      if (removal) withhold(removal, source, 'intention');
+      return removal === undefined;
+    });
+    for (const [entry, [Name = '', Peer = '']] of rules) {
+      const known = sources.find((one) => isSameCaller(one, { Name, Peer }));
+      const rule = this.#readRule(entry, service);
+      const isSame = sameValue(
+        [known?.Action, known?.Permissions],
+        [rule?.Action, rule?.Permissions],
+      );
+      if (known?.Action === 'deny' || isSame) continue;
+      const source = SourceIntention.of({ ...rule, Name, Peer, Type: 'consul' });
+      withhold(
+        entry,
+        source,
+        rule === undefined ? 'intention' : rule.Action ? 'denial' : 'rules of',
+      );
+      sources = [...sources.filter((one) => one !== known), ...(rule ? [source] : [])];
+    }
+    if (this.#withheld.length === count) return [];
+    // An entry cannot mix intentions that have an ID with others.
+    const Sources = sources.every(({ LegacyID }) => LegacyID !== '')
+      ? sources
+      : withoutIds(sources);
+    const body = Sources.length === 0 ? null : encode(ServiceIntentions, { ...config, Sources });
+    return [correctEntry(before, body)];
+  }
+
+  /** The rule that has replaced a grant, if any. One that this state could not follow becomes a denial. */
+  #readRule({ Detail }: Withdrawal, service: string) {
+    if (!Detail) return undefined;
+    const decoded = tryDecode(SourceIntention, Buffer.from(Detail, 'base64'));
+    const isForRequests =
+      decoded.ok &&
+      decoded.value.Permissions?.length &&
+      isHttpLike(protocolOfService(this.#state.reader, service));
+    return isForRequests
+      ? { Action: '', Permissions: decoded.value.Permissions }
+      : { Action: 'deny', Permissions: null };
+  }
+
+  /** Returns a test of whether a grant to a place stays. It notes those that do not. */
+  #staysRule(kind: 'export' | 'share') {
+    const named = this.#named(kind, this.#state.datacenter);
+    const ended = new Map(named.map(([entry, parts]) => [JSON.stringify(parts), entry]));
+    return (name: string, place: string): boolean => {
+      const entry = this.#findRemoval(place) ?? ended.get(JSON.stringify([name, place]));
+      if (entry === undefined) return true;
+      if (kind === 'export' || !this.#state.omitsShares)
+        this.#withhold(entry, `the ${kind} of ${name} to ${place}`, `${name}@${place}`);
+      this.#noteEnded(place, objectKey({ kind, name }), place);
+      return false;
+    };
+  }
+
+  #findExports(): readonly EntryCorrection[] {
+    const before = configEntry(this.#state.reader, EXPORTED_SERVICES, EXPORTS_NAME).result;
+    if (before === null) return [];
+    const [stays, count] = [this.#staysRule('export'), this.#withheld.length];
+    const config = decodeKeeping(ExportedServicesEntry, before.body);
+    const Services = (config.Services ?? [])
+      .map((one) => ({
+        ...one,
+        Consumers: (one.Consumers ?? []).filter(({ Peer }) => stays(one.Name, Peer)),
+      }))
+      .filter(({ Consumers }) => Consumers.length > 0);
+    if (this.#withheld.length === count) return [];
+    const body =
+      Services.length === 0 ? null : encode(ExportedServicesEntry, { ...config, Services });
+    return [correctEntry(before, body)];
+  }
+
+  #findShares(): Corrections['shares'] {
+    const stays = this.#staysRule('share');
+    return (readableShares(this.#state.reader) ?? [])
+      .map(({ prefix, to }) => ({ prefix, to: to.filter((name) => !stays(prefix, name)) }))
+      .filter(({ to }) => to.length > 0);
+  }
+}
+
+function correctEntry(before: ConfigEntryRow | null, body: Uint8Array | null): EntryCorrection {
+  if (body === null) return { before, after: null };
+  const { CreateIndex = 0, ModifyIndex = 0 } = before ?? {};
+  return { before, after: { ...normalized(configEntryRow(body)), CreateIndex, ModifyIndex } };
+}
+
+/** An entry of Consul or of a later release may break rules that hold for new ones, and is kept as it is. */
+function normalized(row: ConfigEntryRow): ConfigEntryRow {
+  try {
+    return preparedEntry(row);
+  } catch {
+    return row;
+  }
+}
