@@ -147,7 +147,7 @@ it('servers that would crash at an entry or misread it are named', () => {
       tags: { role: 'consul', port: '1', vsn: '2', ...tags },
     }) as unknown as Member;
   const members = [
-    server('ours', { build: '1.9.1:', ft_v: '2' }),
+    server('ours', { build: '2.0.0:', ft_v: '2' }),
     server('nine', { build: '1.9.1:abc' }, 'failed'),
     server('gone', { build: '1.9.1:abc' }, 'left'),
     server('sixteen', { build: '1.16.4:abc' }),
@@ -164,9 +164,9 @@ it('servers that would crash at an entry or misread it are named', () => {
   expect(violation(withHeader({ Exact: 'a' }))).toBeNull();
   const entry = (Kind: string, fields = {}) => requestOf(Kind, { Kind, Name: 'a', ...fields });
   const Failover = { '*': { Targets: [{ Service: 'b' }] } };
-  expect(violation(entry('service-resolver', { Failover }))).toContain(': nine, ours.');
+  expect(violation(entry('service-resolver', { Failover }))).toContain(': nine.');
   expect(violation(entry('service-defaults', { MutualTLSMode: 'permissive' }))).toContain(
-    ': nine, ours.',
+    ': nine.',
   );
   expect(violation(entry('file-system-certificate'))).toContain(': nine, sixteen.');
 });

@@ -440,7 +440,7 @@ async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
   if (found.length === 0) {
     return noSidecar(flags, `This host does not expose ${printable(service)}.`);
   }
-  // An agent of an earlier release says nothing about callers.
+  // An agent of protocol 1 says nothing about callers.
   const {
     Permit,
     Ended = [],

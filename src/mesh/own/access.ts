@@ -263,7 +263,7 @@ async function allow(host: Host, Token: string, service: string, { callers, isBl
   await exportToPeerCallers(entries, service, callers);
 }
 
-/** A primary of an earlier release knows no owners, and writes intentions that last. */
+/** A primary of protocol 1 knows no owners, and writes intentions that last. */
 async function askForPermit({ rpc }: Host, request: PermitRequest, IsBlock: boolean) {
   if (!IsBlock && request.Allow.length === 0) return rpc.call(HOST_PERMIT, request);
   try {

@@ -20,7 +20,7 @@ const BRISK_MS = 2_000;
 /** `rst` cuts a stream at once. `break` resets it after the bytes that were sent, which its reader still gets. */
 export type Signal = 'none' | 'fin' | 'rst' | 'break';
 
-/** The flags of the window update with each signal. Release 1.1.0 takes a `break` for an `rst`. */
+/** The flags of the window update with each signal. Protocol 1 takes a `break` for an `rst`. */
 export const SIGNAL_FLAGS: Readonly<Record<Signal, number>> = {
   none: FLAG.none,
   fin: FLAG.fin,

@@ -1,5 +1,6 @@
 /** Goal: a running backup shows an operator where it stands, and leaves true files and records. */
 
+import { CANNOT_PROVE } from '../../../src/federation/backups/keeper.ts';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AnyActorLogic, createActor, type InspectionEvent, toPromise } from 'xstate';
 import { createBackupActor } from '../../../actors/leader/backup.ts';
@@ -175,7 +176,7 @@ describe('the duty', () => {
 
   test('does not log a copy as verified that it may not read', async () => {
     const { lines } = await withKeeper(async ({ Op }) => {
-      if (Op === 'prove') throw new Error('Op must be list, read, write or remove, got "prove"');
+      if (Op === 'prove') throw new Error(`w is Consul, ${CANNOT_PROVE}`);
       if (Op === 'read') throw new StoreDenial('write only');
       return KeeperReply.zero();
     });

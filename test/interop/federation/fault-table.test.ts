@@ -80,7 +80,7 @@ function askingForeign(site: Site): (lab: ProcessLab) => void {
     test('and status ask for no method that it lacks, also at its client agent', async () => {
       await statusSays(lab, ours, 0, /^2 datacenters, all can be reached/);
       await lab.startServer(site, CLIENT);
-      await statusSays(lab, site, 1, /All servers of that datacenter run Consul or an/, CLIENT);
+      await statusSays(lab, site, 1, /All servers of that datacenter run Consul/, CLIENT);
       const asked = await lab.command(
         site,
         ['federation', 'explain'],

@@ -54,16 +54,13 @@ describe('the owner', () => {
     expect(await errorOf(store.piece(stored('c'), 0))).toBe('east has no server "c"');
   });
 
-  test.for([
-    ['1.0.0', 'Op must be index, list, read or take, got "hash"'],
-    ['0.1.0', unknownMethodText(BACKUP_MIRROR.name)],
-  ] as const)('gets no proof while its keeper has a server of %s', async ([, refusal]) => {
+  test('gets no proof while its keeper has a server of Consul', async () => {
     const { store, on, fail, faults } = scene(['a', 'b']);
     await on('b').put(A, 'copy', { Tickets: [TICKET] });
-    fail('b hash', refusal);
-    fail('b prove', 'Op must be list, read, write or remove, got "prove"');
+    fail('b hash', unknownMethodText(BACKUP_MIRROR.name));
+    fail('b prove', unknownMethodText('Backup.Shelf'));
     expect(await store.prove?.(A)).toBeUndefined();
-    // The upgraded server also answers alone, as the leader does for a site.
+    // The server of mobius also answers alone, as the leader does for a site.
     fail('b prove');
     expect(await store.prove?.(A)).toBeUndefined();
 

@@ -5,7 +5,7 @@
  */
 
 import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts';
-import { enforcedIntentions } from '../../../model/intention/enforced.ts';
+import { intentionFor } from '../../../model/intention/enforced.ts';
 import { intentionHash } from '../../../model/intention/hash.ts';
 import {
   type Intention,
@@ -82,8 +82,7 @@ export function decidingIntention(
   { source, destination }: IntentionPair,
 ): Indexed<Intention | null> {
   const { index, result } = matchingIntentions(reader, 'destination', destination);
-  const matching = result.filter(({ SourceName }) => [source, ANY_SERVICE].includes(SourceName));
-  return { index, result: enforcedIntentions(matching)[0] ?? null };
+  return { index, result: intentionFor(result, { Name: source, Peer: '' }) ?? null };
 }
 
 function entriesTo(reader: StoreReader, names: readonly string[]): readonly ConfigEntryRow[] {

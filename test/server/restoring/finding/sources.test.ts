@@ -204,7 +204,7 @@ describe('at a keeper,', () => {
 
   test.each([
     ['it has no leader', 'it has no leader'],
-    ['', 'its server is of an earlier release'],
+    ['', 'its server has sent no list of backups'],
   ])('a server that answers with the failure %j lists nothing', async (Failure, cause) => {
     const { greeting, world, simulation } = restoringHost();
     await greeting(9100, 'west', () => ({ Failure }));

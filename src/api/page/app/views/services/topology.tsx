@@ -1,7 +1,7 @@
 /** Callers and upstreams of a service in all datacenters, each with the intention that decides. */
 
 import type { ComponentChildren } from 'preact';
-import { callerOf, callerText, coversCaller } from '../../../../../model/intention/caller.ts';
+import { callerOf, callerText, findDeciding } from '../../../../../model/intention/caller.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { type Calls, peerOf, placedElsewhere, placeText } from '../../data/calls.ts';
 import {
@@ -73,11 +73,8 @@ function decisionOf(
   peer = '',
 ): Decision {
   if (all === undefined) return { health: 'unknown', text: 'intention not known' };
-  const found = all.find(
-    (one) =>
-      coversCaller(callerOf(one), { Name: source, Peer: peer }) &&
-      [destination, '*'].includes(one.DestinationName),
-  );
+  const toService = all.filter((one) => [destination, '*'].includes(one.DestinationName));
+  const found = findDeciding(toService, { Name: source, Peer: peer });
   const by = found ? `by ${callerText(callerOf(found))} → ${found.DestinationName}` : 'by default';
   const action = found ? found.Action : settings.defaultPolicy;
   if (!action) return { health: 'warning', text: `some requests, ${by}` };
