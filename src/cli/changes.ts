@@ -17,14 +17,14 @@ export const IF_EXISTS: FlagSpec = {
   help: 'Succeed also if there is nothing to remove.',
 };
 
-const FIELDS = {
+export const CHANGE_FIELDS = {
   Changed: 'Whether the command has changed anything; null if that is not known.',
   Replaced: 'The earlier values of the fields that it has overwritten; null if there are none.',
 };
 
 export function changeForm({ json }: ChangingCommand): JsonForm {
   const added = 'After it has set or removed something, each object also has these fields.';
-  return jsonForm(json === undefined ? 'One object.' : added, FIELDS);
+  return jsonForm(json === undefined ? 'One object.' : added, CHANGE_FIELDS);
 }
 
 export const CHANGED: Change = { changed: true };

@@ -26,11 +26,13 @@ const OF_ONE_PLACE: Readonly<Record<string, string>> = {
 const commands = readFileSync(`${ROOT}/docs/reference/commands.md`, 'utf8')
   .split(/^## /m)
   .map((text) => {
-    const [name = '', call = '', synopsis = ''] = text.split('\n\n');
+    const [name = '', synopsis = ''] = text
+      .split('\n\n')
+      .filter((one) => !one.startsWith('`mobius '));
     const hasFormat = /^\| `-format` \|.*json|^Output of `-format=json`: /m.test(text);
-    return { name, call, text, hasFormat, isListing: /^Lists\b/.test(synopsis) };
+    return { name, text, hasFormat, isListing: /^Lists\b/.test(synopsis) };
   })
-  .filter(({ call }) => call.startsWith('`mobius '));
+  .filter(({ name }) => /^[a-z]/.test(name));
 
 const namesOf = (some: typeof commands): readonly string[] => some.map(({ name }) => name).sort();
 

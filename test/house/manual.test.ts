@@ -84,7 +84,10 @@ function commandsOf({ text }: Source): ReadonlyMap<string, readonly string[]> {
   const [connection = '', ...sections] = text.split(/^## /m).slice(1);
   const flagsIn = (section: string): string[] => [
     ...(section.match(/(?<=^\| `)-[\w-]+/gm) ?? []),
-    ...(/^\[Common flags\].*/m.exec(section)?.[0].match(/(?<=`)-[\w-]+/g) ?? []),
+    ...(section
+      .match(/^(\[Common flags|As in \[).*/gm)
+      ?.join()
+      .match(/(?<=`)-[\w-]+/g) ?? []),
     ...(section.includes('Output of `-format=json`: ') ? ['-format', '-json'] : []),
   ];
   return new Map(

@@ -1,6 +1,8 @@
 /** The help of all commands as a page of the manual: `mobius help -markdown`. */
 
+import { sameValue } from '../../base/same-value.ts';
 import type { FlagSpec } from '../../config/flag-syntax.ts';
+import { CHANGE_FIELDS } from '../changes.ts';
 import type { Command, JsonForm } from '../command.ts';
 import { jsonFormsOf } from '../derived.ts';
 import { undoText } from '../effect/undo.ts';
@@ -40,10 +42,15 @@ precedence over its variable. Either flag for a token has precedence over both \
 - \`CONSUL_HTTP_SSL_VERIFY=false\` does not verify the certificate of the agent.
 - \`CONSUL_HTTP_AUTH=user:password\` is for an HTTP proxy in front of the agent.`;
 
+const CHANGES = `A command that has set or removed something prints these fields with \`-format=json\`: as one object, or
+beside the fields of each object that its section describes.`;
+
 const FLAG_HEAD = '| Flag | Type | Default | Meaning |\n| --- | --- | --- | --- |';
 const FIELD_HEAD = '| Field | Meaning |\n| --- | --- |';
 /** A flag or field that so many commands have alike is explained once, at the top of the page. */
 const COMMON_FROM = 3;
+
+type Path = readonly string[];
 
 /** A line of a table, about the flag or field `name`. */
 interface Row {
@@ -56,15 +63,23 @@ interface Printed {
   readonly flagRows: readonly Row[];
   readonly fieldRows: readonly Row[];
   /** By the text of a form's fields: the path of the first command that has it. */
-  readonly forms: Map<string, readonly string[]>;
+  readonly forms: Map<string, Path>;
+  /** By the first word of a command and the text of a row: the first command that has that row. */
+  readonly rows: Map<string, Path>;
 }
 
 export function markdown(program: string, commands: readonly Command[]): string {
   const sorted = byName(commands);
   const connection = sorted.map(flagsOf).find((flags) => flags.connection.length > 0)?.connection;
   const flagRows = findCommonRows(sorted.map(listFlagRows));
-  const fieldRows = findCommonRows(sorted.map((one) => jsonFormsOf(one).flatMap(listFieldRows)));
-  const printed: Printed = { flagRows, fieldRows, forms: new Map() };
+  const fieldRows = findCommonRows(
+    sorted.map((one) =>
+      jsonFormsOf(one)
+        .filter((form) => !isChangeForm(form))
+        .flatMap(listFieldRows),
+    ),
+  );
+  const printed: Printed = { flagRows, fieldRows, forms: new Map(), rows: new Map() };
   const firsts = sorted.filter(({ path }, at) => path[0] !== sorted[at - 1]?.path[0]);
   return [
     '# Commands',
@@ -83,6 +98,7 @@ export function markdown(program: string, commands: readonly Command[]): string 
         ]),
     ...commonSection('Common flags', FLAG_HEAD, flagRows),
     ...commonSection('Common fields', FIELD_HEAD, fieldRows),
+    ...['## Changes', CHANGES, table(FIELD_HEAD, listFieldRows({ fields: CHANGE_FIELDS }))],
     ...sorted.flatMap((command) => section(program, command, printed)),
   ].join('\n\n');
 }
@@ -107,52 +123,74 @@ function findCommonRows(byCommand: readonly (readonly Row[])[]): readonly Row[] 
   return [...new Map(rarestFirst.map((row) => [row.name, row])).values()].sort(byRowName);
 }
 
-/** The table of the rows that are not common, and the names of the others. */
-function divide(head: string, rows: readonly Row[], common: readonly Row[]) {
-  const isCommon = (row: Row): boolean => common.some(({ text }) => text === row.text);
-  const names = rows.filter(isCommon).map(({ name }) => `\`${name}\``);
-  return {
-    own: table(
-      head,
-      rows.filter((row) => !isCommon(row)),
-    ),
-    names,
-  };
+/**
+ * The table of the rows that the page does not have yet, and lines that name the others. A row counts as
+ * known if it is common, or if a command of the same group has it.
+ */
+function divide(kind: 'flags' | 'fields', rows: readonly Row[], path: Path, printed: Printed) {
+  const common = kind === 'flags' ? printed.flagRows : printed.fieldRows;
+  const [own, named] = [[] as Row[], new Map<string, string[]>()];
+  for (const row of rows) {
+    const [key, alike] = [`${path[0]} ${row.text}`, common.find(({ name }) => name === row.name)];
+    const sibling = alike === undefined ? printed.rows.get(key) : undefined;
+    const lead =
+      alike?.text === row.text ? commonLead(kind) : sibling && `As in ${linkTo(sibling)}`;
+    if (lead) named.set(lead, [...(named.get(lead) ?? []), `\`${row.name}\``]);
+    else own.push(row);
+    if (!printed.rows.has(key)) printed.rows.set(key, path);
+  }
+  return { own: table(kind === 'flags' ? FLAG_HEAD : FIELD_HEAD, own), named };
+}
+
+function commonLead(kind: 'flags' | 'fields'): string {
+  return `[Common ${kind}](#common-${kind})`;
+}
+
+function linkTo(path: Path): string {
+  return `[${path.join(' ')}](#${path.join('-')})`;
+}
+
+function linesOf(named: ReadonlyMap<string, readonly string[]>): readonly string[] {
+  return [...named].map(([lead, names]) => `${lead}: ${names.join(', ')}`);
 }
 
 function section(program: string, command: Command, printed: Printed): readonly string[] {
   const name = command.path.join(' ');
   const call = `${program} ${name} [flags] ${command.parameters}`.trimEnd();
-  const { own, names } = divide(FLAG_HEAD, listFlagRows(command), printed.flagRows);
-  const connection =
-    flagsOf(command).connection.length > 0 ? ['[connection](#flags-of-the-connection)'] : [];
-  const common = [...names, ...connection];
+  const { own, named } = divide('flags', listFlagRows(command), command.path, printed);
+  if (flagsOf(command).connection.length > 0) {
+    const lead = commonLead('flags');
+    named.set(lead, [...(named.get(lead) ?? []), '[connection](#flags-of-the-connection)']);
+  }
   return [
     `## ${name}`,
-    `\`${call}\``,
+    command.parameters === '' ? '' : `\`${call}\``,
     `${command.synopsis}.`,
     command.explanation?.trim() ?? '',
     command.undo ? undoText(program, command.undo) : '',
     ...twinsOf(program, command),
     `\`\`\`\n${examplesOf(program, command).join('\n')}\n\`\`\``,
     own,
-    common.length === 0 ? '' : `[Common flags](#common-flags): ${common.join(', ')}`,
+    ...linesOf(named),
     ...jsonFormsOf(command).flatMap((form) => formParagraphs(form, command, printed)),
   ].filter((paragraph) => paragraph !== '');
 }
 
 function formParagraphs(form: JsonForm, { path }: Command, printed: Printed): readonly string[] {
-  const lead = `Output of \`-format=json\`: ${form.says}`;
-  const { own, names } = divide(FIELD_HEAD, listFieldRows(form), printed.fieldRows);
-  const fields = [
-    own,
-    names.length === 0 ? '' : `[Common fields](#common-fields): ${names.join(', ')}`,
-  ];
-  const first = printed.forms.get(fields.join());
+  const lead = 'Output of `-format=json`:';
+  if (isChangeForm(form)) return [`${lead} a [change](#changes).`];
+  const rows = listFieldRows(form);
+  const key = rows.map(({ text }) => text).join();
+  const first = printed.forms.get(key);
   if (first !== undefined)
-    return [`${lead} Its fields are those of [${first.join(' ')}](#${first.join('-')}).`];
-  if (own !== '') printed.forms.set(fields.join(), path);
-  return [lead, ...fields];
+    return [`${lead} ${form.says} Its fields are those of ${linkTo(first)}.`];
+  if (rows.length > 0) printed.forms.set(key, path);
+  const { own, named } = divide('fields', rows, path, printed);
+  return [`${lead} ${form.says}`, own, ...linesOf(named)];
+}
+
+function isChangeForm({ fields }: JsonForm): boolean {
+  return sameValue(fields, CHANGE_FIELDS);
 }
 
 function listFlagRows(command: Command): readonly Row[] {
@@ -164,7 +202,7 @@ function flagRow({ name, kind, fallback, help }: FlagSpec): Row {
   return rowOf(`-${name}`, kind, fallback ? `\`${fallback}\`` : '', help);
 }
 
-function listFieldRows({ fields }: JsonForm): readonly Row[] {
+function listFieldRows({ fields }: Pick<JsonForm, 'fields'>): readonly Row[] {
   return Object.entries(fields).map(([name, meaning]) => rowOf(name, meaning));
 }
 

@@ -1,10 +1,10 @@
 /** Goal: a running backup shows an operator where it stands, and leaves true files and records. */
 
-import { CANNOT_PROVE } from '../../../src/federation/backups/keeper.ts';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AnyActorLogic, createActor, type InspectionEvent, toPromise } from 'xstate';
 import { createBackupActor } from '../../../actors/leader/backup.ts';
 import { type BackupDutyDeps, backupDuty } from '../../../actors/leader/backups.ts';
+import { CANNOT_PROVE } from '../../../src/federation/backups/keeper.ts';
 import { ledgerAt, writeLedger } from '../../../src/federation/backups/ledger.ts';
 import { setupIn, writeOrders, writeResult } from '../../../src/federation/backups/records.ts';
 import { type BackupStore, StoreDenial } from '../../../src/federation/backups/store.ts';
