@@ -115,7 +115,7 @@ describe('the life of a federation', { timeout: 180_000 }, () => {
     await Promise.all(['dc2-server1', 'dc2-gateway'].map((id) => standing.kill(id)));
     const forced = await run(3, 'federation', 'promote', '-force', '-yes', 'dc3');
     expect(forced.code, forced.text).toBe(0);
-    expect(forced.text).toContain('are valid again');
+    expect(forced.text).toContain('stay withdrawn if any secondary has heard of that');
     await standing.kill('dc3-server1');
     standing.up('dc3-server1');
     await until('a write', LIMIT_MS, async () => (await write(3, 'alone')).status === 200);

@@ -44,7 +44,7 @@ async function loseShop() {
   };
   /** Resolves with the flags of the restore. */
   const inviteAgain = async (flags: string) => {
-    await succeed(hub, 'federation remove -yes shop');
+    await succeed(hub, 'federation remove -yes -replace shop');
     const invitation = await succeed(hub, `federation invite ${flags}shop`);
     return `-join=${invitation} -restore=hub@${hub.address}:8443 -recovery-key=${KEY} -node=shop-1`;
   };

@@ -132,7 +132,7 @@ async function forcedMove(
 
   const services = new Services(scene);
   const { Warnings } = await scene.begin(scene.pick(left), `promote?force&name=${to}`);
-  expect(Warnings.join()).toContain('Tokens that were deleted there since are valid again');
+  expect(Warnings.join()).toContain('stay withdrawn if any secondary has heard of that');
   await faultAtSomePhase(scene, [to, to, ...left], { name: lost, keep: () => cut(left) });
   const { Phase, Unanswered } = await scene.ended(to);
   expect(Phase).toBe('done');

@@ -72,7 +72,7 @@ test('a site keeps its keys and its connections while its line is down', {
   await simulation.settle(collectFromAgent({ api: { ask: failing }, past, ...own, ...wanted }));
   expect(past.missing).toContain('The list of untrusted sites: no leader');
 
-  await scene.json(hub, 'PUT', `${PATH}/remove?name=shop-a`);
+  await scene.json(hub, 'PUT', `${PATH}/remove?name=shop-a&replace`);
   const [prices] = (await scene.json<KeySharing>(hub, 'GET', SHARES)).Shared;
   expect(prices?.Replicas).toMatchObject([
     { State: 'unknown', Problem: expect.stringContaining('mobius kv unshare prices/ shop-a') },

@@ -250,8 +250,8 @@ test(
         'Run "mobius apply FILE"',
       );
     }
-    expect(await fleet.apply(SUSPENDED)).toContain('till in shop-1 loses db.');
-    await fleet.apply(FILE);
+    expect(await fleet.apply(SUSPENDED)).not.toContain('loses db');
+    expect(await fleet.apply(FILE)).toContain('till in shop-1 gains db.');
 
     const ofShop = await save(shop);
     shop.crash();

@@ -338,7 +338,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
         await copy.callPastLink(),
       ];
       expect(calls.map(({ isOpen }) => isOpen)).toEqual([true, true, true]);
-      await scene.json(hub, 'PUT', `${PATH}/remove?name=shop`);
+      await scene.json(hub, 'PUT', `${PATH}/remove?name=shop&replace`);
       await simulation.run(SECOND_MS);
       expect(calls.map(({ isOpen }) => isOpen)).toEqual([false, false, false]);
       expect(await copy.callPastLink()).toEqual({ isOpen: false });

@@ -170,6 +170,6 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     await scene.json(hub, 'PUT', '/v1/kv/prices/milk', '1');
     await scene.json(hub, 'PUT', '/v1/operator/kv-shares?prefix=prices/&to=sh*');
     const { Warnings } = await scene.json(hub, 'PUT', `${PATH}/remove?name=shop&plan`);
-    expect(Warnings.join()).toContain('a new site of that name would get them too: prices/');
+    expect(Warnings.join()).toContain('which are shared by a pattern: prices/');
   });
 });

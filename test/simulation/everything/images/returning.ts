@@ -23,7 +23,7 @@ export async function playStolen(scene: Scene, east: Datacenter): Promise<void> 
   await scene.stage.pause(COMPARED_MS);
   const image = await takeImage(hub);
   const successor = new Node(scene, nodeAt(scene, site), scene.stage.host('successor'));
-  await insist(scene, hub, ['federation remove', '-yes', site.name]);
+  await insist(scene, hub, ['federation remove', '-yes', '-replace', site.name]);
   const invite = inviting(scene, east, ['federation invite', '-untrusted', site.name]);
   await setUp(scene, successor, [...successor.place, await invite()], invite);
   site.nodes = [successor];

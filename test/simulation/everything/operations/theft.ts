@@ -33,7 +33,7 @@ async function bringBack(scene: Scene, site: Datacenter): Promise<void> {
   const isGone = (lost: Node, used: string) =>
     lost !== first || printed.includes(`has a permit for ${used}, but`);
   const startAgain = async () => {
-    await insist(scene, hub, ['federation remove', '-yes', name]);
+    await insist(scene, hub, ['federation remove', '-yes', '-replace', name]);
     const invite = inviting(scene, hub, ['federation invite', '-untrusted', name]);
     const join = await invite();
     const flags = await flagsFor(scene, node);
