@@ -182,6 +182,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     fetches: ofStatus.fetches,
   });
   const members = membersParts(base, raft, rpc, deps, secrets.deps);
+  const withdrawals = withdrawalDuties(base, rpc, deps, { acls: stored, others: members.partners });
   const barrier = withFounding(deps, primary.barrierFor('leader-duties'));
   const peering = peeringParts(base, raft, deps);
   const sites = siteParts(base, raft, rpc, deps, secrets.deps);
@@ -239,7 +240,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
         ...secrets.duties(),
         ...federation.duties(),
         ...members.duties,
-        ...withdrawalDuties(base, deps, stored, members.partners),
+        ...withdrawals,
         ...peering.duties,
         shares.duty,
         ...sites.duties,

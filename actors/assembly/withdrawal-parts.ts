@@ -1,27 +1,40 @@
-/** The duties with which a leader withdraws certificates, and spreads the ledger of withdrawals. */
+/** The duties with which a leader withdraws certificates and spreads the ledger, and the methods that report the effect. */
 
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
+import { listCopies } from '../../src/federation/replication/copies.ts';
+import type { ACLToken } from '../../src/model/acl/acl.ts';
 import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
+import { guardedAll } from '../../src/server/endpoints/index.ts';
+import { effectEndpoints } from '../../src/server/endpoints/withdrawals.ts';
 import type { StoredAcls } from '../agent/acls.ts';
 import { holderReviewDuty } from '../leader/holder-review.ts';
 import { ledgerExchangeDuty } from '../leader/ledger-exchange.ts';
 import { changeRequester } from '../server/record-owner.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
+import type { ServerRpcParts } from './rpc-parts.ts';
 
-/** Without ACLs anybody can get any certificate, so there is nothing to withdraw. */
+/** Also adds the methods to the server. */
 export function withdrawalDuties(
   base: Foundation,
-  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'connect'>,
-  acls: StoredAcls | null,
-  others: () => readonly string[],
+  { server }: ServerRpcParts,
+  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'acls' | 'connect'>,
+  { acls, others }: { readonly acls: StoredAcls | null; readonly others: () => readonly string[] },
 ): readonly ChildSpec[] {
-  if (acls === null) return [];
-  const deps = { ...endpoints, log: base.log.child('withdrawals') };
+  const deps = { ...endpoints, others, log: base.log.child('withdrawals') };
+  const rightsOf = acls ? (token: ACLToken) => acls.own.rightsOf(token) : undefined;
+  const methods = effectEndpoints({
+    ...deps,
+    rightsOf,
+    copies: () => listCopies(base.views.copies, base.world.clock.monotonic()),
+    siteLinks: () => base.views.siteLinks,
+  });
+  for (const method of guardedAll(endpoints, methods)) server.registry.add(method);
+  // Without ACLs anybody can get any certificate, so there is nothing to withdraw.
+  if (rightsOf === undefined) return [];
   return [
-    holderReviewDuty({ ...deps, rightsOf: (token) => acls.own.rightsOf(token) }),
+    holderReviewDuty({ ...deps, rightsOf }),
     ledgerExchangeDuty({
       ...deps,
-      others,
       endShare: (share) =>
         changeRequester(base.bus, 'ledger-exchange', 'share-record')('end', share),
       role: base.role,

@@ -5,6 +5,7 @@ import { connectProxyMachine } from '../../machines/mesh/connect-proxy.ts';
 import type { Post } from '../../machines/routes.ts';
 import { reportTraffic } from '../../src/federation/gateway/traffic.ts';
 import type { ProxyAgentClient } from '../../src/mesh/proxy/agent-client.ts';
+import { createEndedCallsReport } from '../../src/mesh/proxy/ended-calls.ts';
 import type { OpenListener } from '../../src/mesh/proxy/listeners.ts';
 import { envoyEntries } from '../../src/mesh/proxy/needs-envoy.ts';
 import { ConnectProxy } from '../../src/mesh/proxy/proxy.ts';
@@ -63,6 +64,7 @@ export function createConnectProxyActor(deps: ConnectProxyDeps): typeof connectP
     ...{ world, log, agent, cores, needsEnvoy, missedService },
     windows: deps.windows,
     isEarly: deps.isEarly === true,
+    ended: createEndedCallsReport(agent),
     id: typeof source === 'string' ? source : deps.registersAs,
     startLife: createLifeStarter(() => actor, log),
     startPauses: createPausesStarter(() => actor),

@@ -228,7 +228,9 @@ export async function usingAgent<T>(
   });
   try {
     await invocation.terminal.beforeChange?.(api);
-    return await work(api);
+    const result = await work(api);
+    if (seen.writes.hasWritten) await invocation.terminal.afterChange?.(api);
+    return result;
   } catch (error) {
     const datacenter = invocation.flags.string('datacenter') ?? '';
     const hasNoPath = datacenter !== '' && lacksPath(error);

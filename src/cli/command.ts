@@ -33,6 +33,8 @@ export interface Terminal {
   readonly onlyReads?: boolean;
   /** Set by `guardChange` for a command with `foresee`. `usingAgent` awaits it before the command's work. */
   readonly beforeChange?: (api: AgentReader) => Promise<void>;
+  /** Set by `guardChange` for a command that `withdraws`. `usingAgent` awaits it after work that has written. */
+  readonly afterChange?: (api: AgentReader) => Promise<void>;
   /** Set by a process: from now on it ends when the reader of its output has gone, as after `| head`. */
   endWithReader?(): void;
   /** The client with which a command calls its agent; by default one over HTTP. Simulations set it. */
@@ -132,6 +134,8 @@ interface Described {
   readonly flags: readonly FlagSpec[];
   /** Computes the effect of a run that changes something, before that run. See `effect/guard.ts`. */
   readonly foresee?: (api: AgentReader, flags: Flags, terminal: Terminal) => Promise<Foreseen>;
+  /** Whether this run can take a right away. It then reports the effect. See `effect/withdrawal.ts`. */
+  readonly withdraws?: (flags: Flags) => boolean;
 
   /** Exit code for invalid flags, if 1 has another meaning. */
   readonly badFlagsCode?: number;

@@ -216,7 +216,9 @@ function joinStreams(clock: Clock, near: StandardStream, opened: Opened): Promis
         }, HANG_UP_MS);
       },
     );
-    unfollow = followGrounds(opened, (error) => abort({ kind: 'cut', error, hasAnswered: true }));
+    unfollow = followGrounds(clock, opened, (error) =>
+      abort({ kind: 'cut', error, hasAnswered: true }),
+    );
   });
   return ended.finally(unfollow);
 }

@@ -6,10 +6,12 @@
 
 import * as z from 'zod/mini';
 import { isRefusal, type ProxyAgentClient } from '../mesh/proxy/agent-client.ts';
+import { createEndedCallsReport } from '../mesh/proxy/ended-calls.ts';
 import { OpenCalls, type Owner } from '../mesh/proxy/open-calls.ts';
 import { watchRights } from '../mesh/proxy/rights.ts';
 import { purposeOf } from '../model/acl/token-purpose.ts';
 import { api } from '../wire/http/api.ts';
+import type { Clock } from '../world/world.ts';
 
 const tokenAnswer = z.object({ Description: z.string(), Type: z.exactOptional(z.string()) });
 
@@ -26,10 +28,11 @@ export interface CallGrounds {
 
 /** Calls `cut` when a right of the call is withdrawn, until the returned function is called. */
 export function followGrounds(
+  clock: Clock,
   { owner, agent, command }: CallGrounds,
   cut: (error: Error) => void,
 ): () => void {
-  const calls = new OpenCalls(agent);
+  const calls = new OpenCalls({ agent, clock, ended: createEndedCallsReport(agent) });
   calls.add({ destroy: (error) => error && cut(error) }, owner, calls.version);
   const endRights = watchRights(agent, undefined, (rights) => calls.useRights(rights));
   const endToken = command && followToken(command, cut);

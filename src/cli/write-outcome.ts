@@ -35,6 +35,10 @@ export class WriteOutcome {
     this.#agent = `the agent at ${url}`;
   }
 
+  get hasWritten(): boolean {
+    return this.#hasWritten;
+  }
+
   noteAnswer(request: Request, { status, headers, body }: HttpAnswer): void {
     if (status < REDIRECTS_FROM && isWrite(request)) this.#hasWritten = true;
     const named = headers[UNCONFIRMED_HEADER.toLowerCase()];

@@ -58,7 +58,7 @@ it('replaces, lists and deletes, also by ID', async () => {
     stdout: '',
     stderr: [
       'front loses back.',
-      'Connections to back that are open stay open. To end them, restart the service.',
+      'Their open calls end too.',
       'Replaced: Action (was "allow"), Meta.',
     ].join('\n'),
   });

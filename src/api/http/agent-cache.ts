@@ -69,8 +69,6 @@ export interface CacheRequest {
   readonly options: CacheOptions;
   /** The rights of the request's token. An entry that was fetched with others is fetched again. */
   readonly rights?: object;
-  /** The token with which it fetches. Needed only if requests with different tokens have the same key. */
-  readonly token?: string;
   /** Wait for an answer above this index; 0 = any. */
   readonly minIndex: number;
   /** How long to wait for it, milliseconds. */
@@ -104,12 +102,6 @@ interface Entry {
   readonly turn: FetchTurn;
 }
 
-/** The first fetch of an entry, for which other requests with its key wait too. */
-interface FirstFetch {
-  readonly token: string | undefined;
-  readonly entry: Promise<Entry>;
-}
-
 const RIGHTS = new ObjectNumbers();
 
 /** An entry does not keep the rights themselves, which may be large. */
@@ -122,7 +114,8 @@ export class AgentCache {
   readonly #clock: Clock;
   readonly #limit: FetchLimit;
   readonly #entries = new Map<string, Entry>();
-  readonly #fetching = new Map<string, FirstFetch>();
+  /** The first fetch of each entry, for which other requests with its key wait too. */
+  readonly #fetching = new Map<string, Promise<Entry>>();
   /** May still have keys whose entries have ended. */
   readonly #longKeys = new Set<string>();
   /** The sizes of the large answers, by their keys. */
@@ -208,18 +201,11 @@ export class AgentCache {
 
   #fetchOnce<T>(request: CacheRequest, fetch: Fetch<T>): Promise<Entry> {
     const under = this.#fetching.get(request.key);
-    if (under !== undefined) {
-      if (under.token === request.token) return under.entry;
-      // The refusal of another token says nothing about this one: a rotation may have deleted only that.
-      return under.entry.catch((error: unknown) => {
-        if (!isRefusal(textOf(error))) throw error;
-        return this.#fetchOnce(request, fetch);
-      });
-    }
+    if (under !== undefined) return under;
     const started = this.#fetchFirst(request, fetch).finally(() =>
       this.#fetching.delete(request.key),
     );
-    this.#fetching.set(request.key, { token: request.token, entry: started });
+    this.#fetching.set(request.key, started);
     return started;
   }
 

@@ -34,7 +34,7 @@ const WAIT_MS = 10 * SECOND_MS;
 
 const APPLIED = jsonForm('One object.', {
   Gains: 'The calls that become allowed, each with Caller and Service.',
-  Losses: 'The calls that become denied. StaysOpen says whether open connections go on.',
+  Losses: 'The calls that become denied.',
   Writes: 'The objects that differ, each with Kind, Name, Added and Removed.',
   Revoked: 'The sites that leave the file, and whose open invitations are revoked.',
   Conflicts: 'The changes by hand that the file would undo, as sentences.',
@@ -54,6 +54,7 @@ export function applyCommand(world: Session['world']): Command {
   return {
     path: ['apply'],
     does: { usually: 'sets', readsSecrets: (flags) => flags.isOn('plan') },
+    withdraws: () => true,
     undo: { by: 'apply', how: 'with the earlier file' },
     synonyms: ['fleet', 'plan', 'suspend'],
     synopsis: 'Makes the access and the ports of many sites as one file says',

@@ -7,6 +7,7 @@ import { textOfFile } from '../../base/text/file.ts';
 import { htmlSafe } from '../../base/text/json-escape.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { decidesOnCalls } from '../../model/federation/declared-calls.ts';
 import {
   configEntryOf,
   type DecodedEntry,
@@ -26,6 +27,7 @@ import { cutOffWarnings } from '../call-problems.ts';
 import { difference, nothingToRemove } from '../changes.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { UNDO_BY_HISTORY } from '../effect/undo.ts';
+import { describeWithdrawal } from '../effect/withdrawal.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm } from '../json-output.ts';
 import { announcesRemoval, judged, lookAtEntry, partOf } from '../look.ts';
@@ -102,6 +104,8 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     {
       path: ['config', 'delete'],
       does: 'removes',
+      withdraws: (given) =>
+        decidesOnCalls({ Kind: given.string('kind') ?? '', Name: given.string('name') ?? '' }),
       undo: UNDO_BY_HISTORY,
       synopsis: 'Deletes a config entry',
       examples: ['-kind=service-defaults -name=web'],
@@ -186,6 +190,8 @@ for the whole mesh and for gateways need mesh = "write".`,
       terminal.out(`Config entry written: ${name}\n`);
       terminal.err(await describeEffect());
       terminal.err(await cutOffWarnings(api, written));
+      // Only the file says whether this run can take a right away.
+      if (decidesOnCalls(written)) terminal.err(await describeWithdrawal(api));
       return judged(before, (found) => difference(found?.current, found?.wanted ?? {}));
     }),
   };

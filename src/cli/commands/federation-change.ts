@@ -23,6 +23,7 @@ export function federationChangeCommands(world: World): readonly Command[] {
   ): Command => ({
     path: ['federation', verb],
     ...help,
+    withdraws: () => verb === 'remove',
     parameters: 'DATACENTER',
     flags: [...own, ...AGENT_FLAGS],
     json: OUTCOME,

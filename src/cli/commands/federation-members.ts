@@ -51,6 +51,7 @@ command, or if "mobius start" has not set it up.`,
     {
       path: ['federation', 'expel'],
       does: 'removes',
+      withdraws: () => true,
       undo: { never: 'the host needs a new invitation and an empty data directory' },
       synonyms: ['kick', 'evict', 'ban'],
       synopsis: 'Removes a server or a client agent, alive or off, and keeps it out',

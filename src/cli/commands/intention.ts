@@ -109,6 +109,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'delete'],
       does: 'removes',
+      withdraws: () => true,
       undo: UNDO_BY_HISTORY,
       synopsis: 'Deletes an intention',
       explanation: `
@@ -126,6 +127,7 @@ function createCommand(disk: Disk): Command {
   return {
     path: ['intention', 'create'],
     does: 'sets',
+    withdraws: (given) => given.bool('deny') || given.bool('replace'),
     undo: UNDO_BY_HISTORY,
     everyday: { typed: 'FROM TO', to: 'Allow or deny the calls of one service to another' },
     synonyms: ['allow', 'deny', 'block', 'grant'],
@@ -429,8 +431,6 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
   return printListing({ flags, terminal }, read, LIST, table);
 }
 
-const STAY_OPEN = 'Intentions decide on new connections: those that are open stay open.';
-
 async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [first, destination, ...more] = flags.rest;
   if (first === undefined || more.length > 0) throw new UsageError(ONE_OR_TWO);
@@ -447,10 +447,9 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   );
   if (!change.changed) return change;
   terminal.out('Intention deleted.\n');
-  const effect = await describeEffect();
-  terminal.err(effect);
+  terminal.err(await describeEffect());
   terminal.err(await cutOffWarnings(api, intentionsOf(destination ?? '*')));
-  return { ...change, note: effect === '' ? STAY_OPEN : '' };
+  return change;
 }
 
 async function removeByNames(api: AgentApi, source: string, destination: string): Promise<unknown> {

@@ -34,6 +34,7 @@ export function permitCommand(disk: Disk): Command {
   return {
     path: ['permit'],
     does: ADDS_REMOVES_OR_LISTS,
+    withdraws: (flags) => flags.bool('remove'),
     undo: { by: 'permit', how: 'with or without -remove' },
     twin: { name: 'intention create', which: 'allows or denies calls' },
     synopsis: 'Lets a client agent expose a service, and call as that service',

@@ -6,6 +6,7 @@
  * 2. Once the agent is found, the command's `foresee` computes the effect. One that is total, empty, or
  *    wider than the typed name is refused, with the exact command for each reading.
  * 3. Before data are destroyed, a terminal is asked, and a way back is saved.
+ * 4. After a withdrawal, its effect is reported (`withdrawal.ts`).
  *
  * `changes.ts` reports the result, and fails a removal that has found nothing.
  */
@@ -18,17 +19,20 @@ import type { AgentReader, Foreseen } from './foresight.ts';
 import { findMistake } from './line.ts';
 import { agrees } from './question.ts';
 import { makeRefusalError } from './refusal.ts';
+import { describeWithdrawal } from './withdrawal.ts';
 
 /** Throws if the line is mistaken. Returns the terminal with which the command is run. */
 export function guardChange(
   command: Command,
   flags: Flags,
-  terminal: Terminal,
+  given: Terminal,
   hasEnd: boolean,
 ): Terminal {
   const mistake = findMistake(command, flags, hasEnd);
   if (mistake !== undefined) throw makeRefusalError(command, flags, mistake);
-  const { foresee } = command;
+  const { foresee, withdraws } = command;
+  const afterChange = async (api: AgentReader) => given.err(await describeWithdrawal(api));
+  const terminal = withdraws?.(flags) ? { ...given, afterChange } : given;
   if (foresee === undefined) return terminal;
   let judged: Promise<void> | undefined;
   const beforeChange = (api: AgentReader): Promise<void> => {

@@ -17,7 +17,6 @@ import { describeSites, summarizeCalls } from '../../model/intention/access-text
 import { SHARES_MAX } from '../../model/kv/key-share.ts';
 import { forSites, isFor } from '../../server/shares/patterns.ts';
 import type { LiveFleet } from './live.ts';
-import { listConsumers } from './objects.ts';
 import { describeAtLine, type FleetSource } from './source.ts';
 
 export function checkLiveNames(
@@ -122,7 +121,6 @@ export function listWarnings(
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
-    ...listWildcardExports(live, left),
     ...listForeignShares(fleet, live, previous, [...shutOut]),
     ...listSuspendedInvitations(fleet, live),
     ...(left.length > 0
@@ -131,15 +129,6 @@ export function listWarnings(
     ...(live.access.Default === 'allow'
       ? ['Calls are allowed by default here, so "allow" alone keeps no caller out.']
       : []),
-  ];
-}
-
-/** The connections of sites that have `left` the file end with their exports, but one of `*` is never the file's. */
-function listWildcardExports(live: LiveFleet, left: readonly string[]): readonly string[] {
-  const sites = listConsumers(live.exports, '*').filter((site) => left.includes(site));
-  if (sites.length === 0) return [];
-  return [
-    `The open connections of ${describeSites(sites)} stay open, because the config entry exported-services exports "*" there by hand. To end them, remove that export, or suspend such a site in the file.`,
   ];
 }
 

@@ -15,9 +15,7 @@ export function describePlan(
   const { changes, effect } = plan;
   const shares = changes.filter(({ kind }) => kind === 'share');
   const isList = ({ name }: ObjectChange) => name.startsWith(GROUPS_PREFIX);
-  const affected = new Set(
-    [...effect.gains, ...effect.losses, ...effect.cut].map(({ service }) => service),
-  );
+  const affected = new Set([...effect.gains, ...effect.losses].map(({ service }) => service));
   const silent = changes.filter(
     ({ kind, name }) => (kind === 'intentions' || kind === 'export') && !affected.has(name),
   );
@@ -100,7 +98,7 @@ export function toPlanJson({ effect, changes, uninvited, conflicts, warnings }: 
   });
   return {
     Gains: effect.gains.map(toCall),
-    Losses: effect.losses.map((loss) => ({ ...toCall(loss), StaysOpen: loss.after.isOffered })),
+    Losses: effect.losses.map(toCall),
     Writes: changes.map(({ kind, name, added, removed }) => ({
       Kind: kind,
       Name: name,

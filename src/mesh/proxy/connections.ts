@@ -209,7 +209,7 @@ export class ProxyConnections {
       closed: (error) => {
         logCut(this.#warn, error);
         tally.Open -= 1;
-        calls.delete(joined);
+        calls.delete(joined, error);
         ended?.();
       },
     };

@@ -10,6 +10,7 @@ import { describeBar, type Party } from '../../model/withdrawals/bars.ts';
 import { markOfSerial } from '../../model/withdrawals/mark.ts';
 import { cutError } from '../../world/cuts.ts';
 import type { Joined } from '../../world/join-types.ts';
+import type { Clock } from '../../world/world.ts';
 import type { ProxyAgentClient } from './agent-client.ts';
 import {
   admits,
@@ -39,13 +40,28 @@ type Call = Pick<Joined, 'destroy'>;
 /** A caller may not call. The message names it, and says why. */
 export class Denial extends Error {}
 
+/** A gateway or the other sidecar may reset a call first. One that broke so lately still counts as ended. */
+const LATELY_MS = 3_000;
+/** Beyond so many owners, those without a call are forgotten. */
+const OWNERS_MAX = 1_024;
+
 interface Owned {
   readonly owner: Owner;
   readonly calls: Set<Call>;
+  /** How many of its calls broke in a row, each lately after the one before, and when the last one did. */
+  broken: number;
+  brokenAtMs: number;
+}
+
+export interface OpenCallsDeps {
+  readonly agent: Pick<ProxyAgentClient, 'authorize'>;
+  readonly clock: Pick<Clock, 'monotonic'>;
+  /** Gets the number of calls that have ended because the other end has lost its right. */
+  readonly ended?: ((service: string, count: number) => void) | undefined;
 }
 
 export class OpenCalls {
-  readonly #agent: Pick<ProxyAgentClient, 'authorize'>;
+  readonly #deps: OpenCallsDeps;
   /** Calls with equal owners are judged together. */
   readonly #byOwner = new Map<string, Owned>();
   readonly #keys = new Map<Call, string>();
@@ -55,8 +71,8 @@ export class OpenCalls {
   /** Rises with each change of the rights, so that a call which was opening meanwhile is judged again. */
   #version = 0;
 
-  constructor(agent: Pick<ProxyAgentClient, 'authorize'>) {
-    this.#agent = agent;
+  constructor(deps: OpenCallsDeps) {
+    this.#deps = deps;
   }
 
   get size(): number {
@@ -89,8 +105,9 @@ export class OpenCalls {
   /** Notes a call, or the fuller owner of a known one. `version` is the one at which it was admitted. */
   add(call: Call, owner: Owner, version: number): void {
     this.delete(call);
+    if (this.#byOwner.size - this.#keys.size > OWNERS_MAX) this.#forgetIdle(0);
     const key = keyOfOwner(owner);
-    const owned = this.#byOwner.get(key) ?? { owner, calls: new Set() };
+    const owned = this.#byOwner.get(key) ?? { owner, calls: new Set(), broken: 0, brokenAtMs: 0 };
     this.#byOwner.set(key, owned);
     owned.calls.add(call);
     this.#keys.set(call, key);
@@ -101,44 +118,72 @@ export class OpenCalls {
     return this.#keys.has(call);
   }
 
-  delete(call: Call): void {
+  /** `error` is what has broken the call, if anything has. */
+  delete(call: Call, error?: Error): void {
     const key = this.#keys.get(call) ?? '';
-    const calls = this.#byOwner.get(key)?.calls;
+    const owned = this.#byOwner.get(key);
     this.#keys.delete(call);
-    if (calls?.delete(call) && calls.size === 0) this.#byOwner.delete(key);
+    if (!owned?.calls.delete(call) || error === undefined) return;
+    owned.broken = this.#countBroken(owned, LATELY_MS) + 1;
+    owned.brokenAtMs = this.#deps.clock.monotonic();
   }
 
   destroy(): void {
     for (const call of [...this.#keys.keys()]) call.destroy();
   }
 
+  #countBroken({ broken, brokenAtMs }: Owned, withinMs: number): number {
+    return this.#deps.clock.monotonic() - brokenAtMs < withinMs ? broken : 0;
+  }
+
+  #forgetIdle(keptMs: number): void {
+    for (const [key, owned] of this.#byOwner) {
+      if (owned.calls.size + this.#countBroken(owned, keptMs) === 0) this.#byOwner.delete(key);
+    }
+  }
+
   #judgeAll(): void {
     this.#version += 1;
+    this.#forgetIdle(LATELY_MS);
     for (const owned of [...this.#byOwner.values()]) this.#judge(owned);
   }
 
-  #judge({ owner, calls }: Owned): void {
-    const { caller, service } = owner;
-    // Calls that begin later have been admitted on later grounds.
-    const end = (judged: readonly Call[], reason: string): void => {
-      for (const call of judged) if (this.has(call)) call.destroy(cutError(reason));
-    };
-    const reason = this.#findCertainReason(owner);
-    if (reason !== undefined) end([...calls], reason);
+  #judge(owned: Owned): void {
+    const { caller, service } = owned.owner;
+    const reason = this.#findCertainReason(owned.owner);
+    if (reason !== undefined) this.#end(owned, [...owned.calls], reason);
     else if (caller !== undefined && doubts(this.#rights, caller)) {
-      const judged = [...calls];
+      // Calls that begin later are admitted on later grounds.
+      const judged = [...owned.calls];
       this.#ask(service, caller).catch((error: unknown) => {
-        if (error instanceof Denial) end(judged, error.message);
-        else if (denies(this.#rights, caller)) end(judged, `${caller.uri} is denied`);
+        if (error instanceof Denial) this.#end(owned, judged, error.message);
+        else if (denies(this.#rights, caller)) this.#end(owned, judged, `${caller.uri} is denied`);
       });
     }
   }
 
-  /** What ends a call without a question to the agent, since no later write takes it back. */
-  #findCertainReason({ service, own, caller, called }: Owner): string | undefined {
-    if (own !== undefined && findBarIn(this.#rights, own) === 'withdrawn') {
-      return `the certificate of this sidecar of ${service} was withdrawn`;
+  #end(owned: Owned, judged: readonly Call[], reason: string): void {
+    const open = judged.filter((call) => this.has(call));
+    const count = open.length + this.#countBroken(owned, LATELY_MS);
+    owned.broken = 0;
+    for (const call of open) {
+      this.delete(call);
+      call.destroy(cutError(reason));
     }
+    // If this end has lost its right, the other one counts the calls.
+    if (count > 0 && !this.#isOwnWithdrawn(owned.owner))
+      this.#deps.ended?.(owned.owner.service, count);
+  }
+
+  #isOwnWithdrawn({ own }: Owner): boolean {
+    return own !== undefined && findBarIn(this.#rights, own) === 'withdrawn';
+  }
+
+  /** What ends a call without a question to the agent, since no later write takes it back. */
+  #findCertainReason(owner: Owner): string | undefined {
+    const { service, caller, called } = owner;
+    if (this.#isOwnWithdrawn(owner))
+      return `the certificate of this sidecar of ${service} was withdrawn`;
     if (called !== undefined) {
       const bar = findBarIn(this.#rights, called);
       return bar && `${called.uri} is refused: ${describeBar(bar, called)}`;
@@ -149,7 +194,7 @@ export class OpenCalls {
   }
 
   async #ask(service: string, { uri, serialNumber, peer }: CallingParty): Promise<void> {
-    const decision = await this.#agent.authorize(service, uri, colonHex(serialNumber), peer);
+    const decision = await this.#deps.agent.authorize(service, uri, colonHex(serialNumber), peer);
     if (!decision.Authorized) throw new Denial(`${uri} is denied: ${decision.Reason}`);
   }
 }

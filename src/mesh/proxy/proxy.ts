@@ -5,11 +5,11 @@
 
 import { TrafficCounts } from '../../federation/gateway/traffic.ts';
 import type { Clock } from '../../world/world.ts';
-import type { ProxyAgentClient, ProxyIdentity } from './agent-client.ts';
+import type { ProxyIdentity } from './agent-client.ts';
 import { type ConnectionsOptions, ProxyConnections } from './connections.ts';
 import { type DialerOptions, UpstreamDialer } from './dialer.ts';
 import { type OpenedListeners, ProxyListeners } from './listeners.ts';
-import { OpenCalls } from './open-calls.ts';
+import { OpenCalls, type OpenCallsDeps } from './open-calls.ts';
 import type { ProxyRights } from './rights.ts';
 import type { ProxySettings } from './settings.ts';
 import { type CallersDeps, SharedCallers } from './shared/callers.ts';
@@ -17,9 +17,9 @@ import { ConnectionPools } from './shared/pools.ts';
 
 const STOPS = 'the sidecar stops';
 
-type ProxyOptions = Omit<ConnectionsOptions, 'dialer' | 'traffic' | 'callers' | 'calls'> & {
-  readonly agent: Pick<ProxyAgentClient, 'authorize'>;
-} & Omit<DialerOptions, 'pools'> &
+type ProxyOptions = Omit<ConnectionsOptions, 'dialer' | 'traffic' | 'callers' | 'calls'> &
+  Omit<OpenCallsDeps, 'clock'> &
+  Omit<DialerOptions, 'pools'> &
   CallersDeps;
 
 export class ConnectProxy {
@@ -34,7 +34,7 @@ export class ConnectProxy {
   #service = '';
 
   constructor(options: ProxyOptions) {
-    this.#calls = new OpenCalls(options.agent);
+    this.#calls = new OpenCalls({ ...options, clock: options.world.clock });
     this.#pools = new ConnectionPools(options);
     this.#callers = new SharedCallers(options);
     this.#dialer = new UpstreamDialer({ ...options, pools: this.#pools });

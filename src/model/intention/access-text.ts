@@ -42,42 +42,6 @@ export function describeCalls(calls: readonly JudgedAccess[], verb: string): rea
   ];
 }
 
-/** A sidecar ends the connections of a place to which its service is no longer exported, and no others. */
-function describeEndedConnections(ended: readonly AccessCall[]): readonly string[] {
-  const placesByService = new Map<string, Set<string>>();
-  for (const { caller, service } of ended) {
-    placesByService.set(
-      service,
-      (placesByService.get(service) ?? new Set<string>()).add(caller.Peer),
-    );
-  }
-  // Services share a sentence only if they lose the same places.
-  const groups = new Map<string, { places: string[]; services: string[] }>();
-  for (const [service, places] of placesByService) {
-    const key = [...places].sort().join();
-    const group = groups.get(key) ?? { places: [...places], services: [] };
-    group.services.push(nameService(service));
-    groups.set(key, group);
-  }
-  return Array.from(
-    groups.values(),
-    ({ places, services }) =>
-      `Built-in sidecars end the open connections from ${describeSites(places)} to ${listNames(services)}.`,
-  );
-}
-
-function describeOpenConnections(losses: readonly JudgedAccess[]): readonly string[] {
-  const staying = losses.filter(({ after }) => after.isOffered);
-  if (staying.length === 0) return [];
-  const services = listNames(new Set(staying.map(({ service }) => nameService(service))));
-  const forSites = staying.some(({ caller }) => caller.Peer !== '')
-    ? ", or end its export to that site, as suspending the site in a fleet's file does"
-    : '';
-  return [
-    `Connections to ${services} that are open stay open. To end them, restart the service${forSites}.`,
-  ];
-}
-
 function adviseDenial(caller: Caller, service: string, datacenter: string | undefined): string {
   const flags = { datacenter, replace: true, deny: true };
   const deny = mobius('intention create', flags, callerText(caller), service);
@@ -119,7 +83,7 @@ interface EffectWording {
 
 /** Whole sentences; none if no call changes. */
 export function describeEffect(
-  { gains, losses, cut, denials }: AccessEffect,
+  { gains, losses, denials }: AccessEffect,
   { linesMax = 10, datacenter }: EffectWording = {},
 ): readonly string[] {
   const limit = (lines: readonly string[], what: string) =>
@@ -129,8 +93,7 @@ export function describeEffect(
   return [
     ...limit(describeCalls(gains, 'gains'), 'gains'),
     ...limit(describeCalls(losses, 'loses'), 'losses'),
-    ...limit(describeEndedConnections(cut), 'such groups of connections'),
-    ...describeOpenConnections(losses),
+    ...(losses.length > 0 ? ['Their open calls end too.'] : []),
     ...limit(
       denials.flatMap((denial) => describeDenial(denial, datacenter)),
       'such denials',

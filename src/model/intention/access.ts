@@ -53,8 +53,6 @@ export interface JudgedAccess extends AccessCall {
 export interface AccessEffect {
   readonly gains: readonly JudgedAccess[];
   readonly losses: readonly JudgedAccess[];
-  /** The calls whose export ends. Their open connections end too, also those that were denied before. */
-  readonly cut: readonly AccessCall[];
   /** The new denials, each with the calls that it covers and that pass nevertheless. */
   readonly denials: readonly {
     readonly rule: AccessRule;
@@ -153,7 +151,6 @@ export function compareAccess(earlier: Access, later: Access): AccessEffect {
   const after = new AccessIndex(later);
   const gains: JudgedAccess[] = [];
   const losses: JudgedAccess[] = [];
-  const cut: AccessCall[] = [];
   const isNewDenial = (rule: AccessRule): boolean =>
     rule.Action === 'deny' &&
     before.findExactRule(callerOf(rule), rule.DestinationName)?.Action !== 'deny';
@@ -166,7 +163,6 @@ export function compareAccess(earlier: Access, later: Access): AccessEffect {
   for (const call of AccessIndex.listCalls(before, after)) {
     const judged = { before: before.judge(call), after: after.judge(call), ...call };
     const step = RANKS[judged.after.passes] - RANKS[judged.before.passes];
-    if (judged.before.isOffered && !judged.after.isOffered) cut.push(call);
     if (step !== 0) (step > 0 ? gains : losses).push(judged);
     for (const rule of denials.size > 0 ? new Set(after.listCoveringRules(call)) : []) {
       const denial = denials.get(rule);
@@ -177,7 +173,7 @@ export function compareAccess(earlier: Access, later: Access): AccessEffect {
     const ofAnybody = after.listCoveringRules({ ...call, caller: { Name: ANY, Peer: '' } });
     for (const rule of new Set(ofAnybody)) denials.get(rule)?.uncovered.push(judged);
   }
-  return { gains, losses, cut, denials: [...denials.values()] };
+  return { gains, losses, denials: [...denials.values()] };
 }
 
 /** Such as `till@shop => db`. */

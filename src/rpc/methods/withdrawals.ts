@@ -1,11 +1,19 @@
 /** `Withdrawal.…`: the ledger of withdrawn rights, and what sidecars need of it. */
 
-import { DCSpecificRequest } from '../../model/blocks.ts';
+import { SECOND_MS } from '../../base/time.ts';
+import { DCSpecificRequest, WriteRequest } from '../../model/blocks.ts';
 import { IndexedBars } from '../../model/withdrawals/bars.ts';
+import {
+  Awaited,
+  EndedCalls,
+  PlaceEffect,
+  WithdrawalEffect,
+} from '../../model/withdrawals/effect.ts';
 import { LedgerExcerpt, LedgerExchange } from '../../model/withdrawals/withdrawal.ts';
-import { ONLY_READS } from '../effect.ts';
+import { bool, str, struct } from '../../wire/msgpack/schema.ts';
+import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
-import { NOTHING } from '../needs.ts';
+import { type Needs, NOTHING } from '../needs.ts';
 
 /** It needs no token, so that a sidecar whose token was deleted hears of that. The reply has no secrets. */
 export const WITHDRAWAL_BARS: RpcMethod<DCSpecificRequest, IndexedBars> = {
@@ -26,4 +34,44 @@ export const WITHDRAWAL_EXCHANGE: RpcMethod<LedgerExchange, LedgerExcerpt> = {
   limitedAs: 'exempt',
   sinceProtocol: 2,
   needs: { rights: () => [['acl:write']] },
+};
+
+/** The counts concern all services. */
+const WITHDRAWS: Needs<{ readonly Token: string }, never> = {
+  permits: (_, may) =>
+    may.allows('acl:write') || may.allows('operator:write') || may.allows('service:read-all'),
+};
+
+/** Takes the count of the calls that a sidecar has ended. */
+export const WITHDRAWAL_ENDED: RpcMethod<EndedCalls, boolean> = {
+  name: 'Withdrawal.Ended',
+  request: EndedCalls,
+  reply: bool,
+  effect: { does: 'change', object: ({ Service }) => Service, isRoutine: true },
+  sinceProtocol: 2,
+  needs: { rights: ({ Service }) => [['service:write', Service]] },
+};
+
+/** Waits until the latest withdrawals have had their effect in all places, and reports it. */
+export const WITHDRAWAL_EFFECT: RpcMethod<WriteRequest & { Datacenter: string }, WithdrawalEffect> =
+  {
+    name: 'Withdrawal.Effect',
+    request: struct({ Datacenter: str, ...WriteRequest.fields }),
+    reply: WithdrawalEffect,
+    effect: ROUTINE_READ,
+    sinceProtocol: 2,
+    limitMs: 20 * SECOND_MS,
+    needs: WITHDRAWS,
+    routing: { to: 'primary', access: 'read' },
+  };
+
+/** The part of one place in `Withdrawal.Effect`. */
+export const WITHDRAWAL_AWAIT: RpcMethod<Awaited, PlaceEffect> = {
+  name: 'Withdrawal.Await',
+  request: Awaited,
+  reply: PlaceEffect,
+  effect: ROUTINE_READ,
+  sinceProtocol: 2,
+  needs: WITHDRAWS,
+  routing: { to: 'leader', access: 'read' },
 };

@@ -2,13 +2,30 @@
 
 import { readBars } from '../../federation/withdrawals/bars.ts';
 import { type ServedMethod, serve } from '../../rpc/method.ts';
-import { WITHDRAWAL_BARS, WITHDRAWAL_EXCHANGE } from '../../rpc/methods/withdrawals.ts';
+import {
+  WITHDRAWAL_AWAIT,
+  WITHDRAWAL_BARS,
+  WITHDRAWAL_EFFECT,
+  WITHDRAWAL_ENDED,
+  WITHDRAWAL_EXCHANGE,
+} from '../../rpc/methods/withdrawals.ts';
+import {
+  awaitWithdrawal,
+  type EffectDeps,
+  EndedCallsCount,
+  findEffect,
+} from '../withdrawals/effect.ts';
 import { answerLedgerExchange, type LedgerDeps } from '../withdrawals/exchange.ts';
 import type { WriteDeps } from './deps.ts';
 import { leadingCurrent } from './read.ts';
 import { answerRightsRead } from './rights-read.ts';
 
-export function withdrawalEndpoints(deps: WriteDeps & LedgerDeps): readonly ServedMethod[] {
+/** No sidecar has more calls. */
+const REPORTED_MAX = 100_000;
+
+export function withdrawalEndpoints(
+  deps: WriteDeps & LedgerDeps,
+): readonly ServedMethod[] {
   return [
     serve(WITHDRAWAL_BARS, (request, origin) =>
       answerRightsRead(deps, request, origin, (reader) => readBars(reader, deps.datacenter)),
@@ -17,5 +34,18 @@ export function withdrawalEndpoints(deps: WriteDeps & LedgerDeps): readonly Serv
       await leadingCurrent(deps);
       return answerLedgerExchange(deps, request);
     }),
+  ];
+}
+
+/** These need the leader's links and replicators. */
+export function effectEndpoints(given: Omit<EffectDeps, 'ended'>): readonly ServedMethod[] {
+  const deps = { ...given, ended: new EndedCallsCount() };
+  return [
+    serve(WITHDRAWAL_ENDED, ({ Count }) => {
+      deps.ended.add(Math.min(Count, REPORTED_MAX), deps.clock.monotonic());
+      return true;
+    }),
+    serve(WITHDRAWAL_EFFECT, ({ Token }) => findEffect(deps, Token)),
+    serve(WITHDRAWAL_AWAIT, (awaited) => awaitWithdrawal(deps, awaited)),
   ];
 }

@@ -69,6 +69,12 @@ export async function reviewHolders(deps: ReviewDeps, suspects: readonly string[
   };
 }
 
+/** Whether a review has still to withdraw something. */
+export function hasLosses(deps: ReviewDeps, reader: StoreReader): boolean {
+  const steps = findLosses(deps, reader);
+  for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value.length > 0;
+}
+
 /** The entries that a review would write, for a server that can hold them only in memory. */
 export function* listDueWithdrawals(
   { datacenter, clock }: Pick<ReviewDeps, 'datacenter' | 'clock'>,

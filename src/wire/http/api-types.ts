@@ -144,6 +144,7 @@ export interface Operations {
   'GET /v1/internal/barred': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Barred'] };
   'GET /v1/internal/connect/bars': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['Bars'] };
   'GET /v1/internal/connect/callers/{service}': { values: { service: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['CallerRules'] };
+  'PUT /v1/internal/connect/ended/{service}': { values: { service: string; dc?: Text; count?: Text }; body: null; reply: null };
   'GET /v1/internal/federation-state/{datacenter}': { values: { datacenter: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Schemas['FederationStateResponseStored'] };
   'GET /v1/internal/federation-states': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['FederationStateStored'])[] };
   'GET /v1/internal/federation-states/mesh-gateways': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Readonly<Record<string, readonly (Schemas['CheckServiceNodeStored'])[]>> };
@@ -161,6 +162,7 @@ export interface Operations {
   'GET /v1/internal/ui/service-traffic/{service}': { values: { service: string; dc?: Text }; body: null; reply: readonly (Schemas['Calls'])[] };
   'GET /v1/internal/ui/services': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text; peer?: Text }; body: null; reply: readonly (Readonly<{ Kind?: string; Name: string; Datacenter: string; Tags: readonly (string)[] | null; Nodes: readonly (string)[] | null; ExternalSources: readonly (string)[] | null; InstanceCount: number; ChecksPassing: number; ChecksWarning: number; ChecksCritical: number; GatewayConfig: Readonly<{ AssociatedServiceCount?: number; Addresses?: readonly (string)[] }>; ConnectNative?: boolean; PeerName?: string; ConnectedWithProxy: boolean; ConnectedWithGateway: boolean }>)[] | null };
   'GET /v1/internal/ui/traffic': { values: { dc?: Text }; body: null; reply: readonly (Schemas['Calls'])[] };
+  'POST /v1/internal/withdrawal-effect': { values: { dc?: Text }; body: null; reply: Schemas['WithdrawalEffect'] };
   'GET /v1/kv-search': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; prefix?: Text; contains?: Text; after?: Text; separator?: Text; limit?: Whole }; body: null; reply: Readonly<{ Keys: readonly (string)[]; Next: string | null }> };
   'GET /v1/kv/{key}': { values: { key: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; keys?: Flag; raw?: Flag; recurse?: Flag; separator?: Text; seperator?: Text; exact?: Flag }; body: null; reply: readonly (Schemas['DirEntry'])[] | readonly (string)[] };
   'PUT /v1/kv/{key}': { values: { key: string; dc?: Text; flags?: Whole; cas?: Whole; acquire?: Text; release?: Text; exact?: Flag }; body: null; reply: boolean };
@@ -534,5 +536,6 @@ export interface Schemas {
   WeightsOfAgent: Readonly<{ Passing: number; Warning: number }>;
   WeightsStored: Readonly<{ Passing: number; Warning: number }>;
   WhyInput: Readonly<{ AccessorID?: string | null; Method?: string | null; Path?: string | null; Name?: string | null; Body?: string | null }>;
+  WithdrawalEffect: Readonly<{ EndedCalls: number; Unheard: readonly (string)[] | null }>;
   WriteRequestInput: Readonly<{ Token?: string | null }>;
 }

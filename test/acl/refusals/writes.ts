@@ -23,7 +23,7 @@ import { HOST_DISOWN, HOST_EXPOSE } from '../../../src/rpc/methods/permits.ts';
 import { RESTART_REFUSE } from '../../../src/rpc/methods/restart.ts';
 import { SITE_ASK_AGENT, SITE_ASK_OWN_AGENT } from '../../../src/rpc/methods/site-agent.ts';
 import { SITE_CALL } from '../../../src/rpc/methods/sites.ts';
-import { WITHDRAWAL_EXCHANGE } from '../../../src/rpc/methods/withdrawals.ts';
+import { WITHDRAWAL_ENDED, WITHDRAWAL_EXCHANGE } from '../../../src/rpc/methods/withdrawals.ts';
 import type { AclCluster } from '../../support/acl/acl-cluster.ts';
 
 /** May read everything, and write what is called `web`, `own` or `N1`. */
@@ -171,6 +171,7 @@ const MESH: readonly Write[] = [
   ['DELETE /v1/connect/intentions/exact?source=a&destination=db'],
   ['PUT /v1/connect/ca/configuration', { Provider: 'consul', Config: {} }],
   ['PUT /v1/internal/traffic', { Service: 'db' }],
+  ['PUT /v1/internal/connect/ended/db?count=1'],
   ['PUT /v1/operator/permits?node=own&service=web'],
   ['DELETE /v1/operator/permits?node=own&service=web'],
   ['PUT /v1/internal/service-virtual-ip', { Service: 'db', ManualVIPs: ['10.9.9.9'] }],
@@ -296,6 +297,7 @@ export function callsOnly(csr: string): readonly Call[] {
     [SITE_ASK_AGENT, SITE_ASK_AGENT.request.zero()],
     [SITE_ASK_OWN_AGENT, SITE_ASK_OWN_AGENT.request.zero()],
     [MEMBERSHIP_EXCHANGE, MEMBERSHIP_EXCHANGE.request.zero()],
+    [WITHDRAWAL_ENDED, { ...WITHDRAWAL_ENDED.request.zero(), Service: 'other' }],
     [WITHDRAWAL_EXCHANGE, WITHDRAWAL_EXCHANGE.request.zero()],
     [INTERNAL_EVENT_FIRE, { ...INTERNAL_EVENT_FIRE.request.zero(), Name: 'other' }],
   ] as readonly unknown[] as readonly Call[];
@@ -333,6 +335,7 @@ export const OPEN: Readonly<Record<string, string>> = {
   'POST /v1/acl/one-time-code': 'keeps only the token of the request',
   'POST /v1/acl/one-time-code/exchange': 'the code is the proof',
   'POST /v1/agent/connect/authorize': 'a read',
+  'POST /v1/internal/withdrawal-effect': 'a read',
   'POST /v1/discovery-chain/': 'a read',
   'POST /debug/pprof/': 'a read',
   'Peering.ExchangeSecret': 'the secret of the token is the proof',

@@ -51,26 +51,6 @@ const ask = (more: Partial<CacheRequest> = {}): CacheRequest => ({
 });
 
 describe('the cache of the agent', () => {
-  it('gives the refusal of a shared fetch only to requests with the same token', async () => {
-    const cache = new AgentCache(new ManualClock());
-    const fetched: string[] = [];
-    const get = (token: string) =>
-      cache
-        .get(ask({ token, refresh: 'none' }), async () => {
-          fetched.push(token);
-          if (token === 'deleted') throw new Error('ACL not found');
-          return { value: 'certificate', index: 1 };
-        })
-        .then(({ value }) => value, String);
-    expect(await Promise.all(['deleted', 'deleted', 'new', 'other'].map(get))).toEqual([
-      'Error: ACL not found',
-      'Error: ACL not found',
-      'certificate',
-      'certificate',
-    ]);
-    expect(fetched).toEqual(['deleted', 'new']);
-  });
-
   it('keeps few entries with long keys, and ordinary ones beside them', async () => {
     const cache = new AgentCache(new ManualClock());
     const { fetch } = new Source();

@@ -180,17 +180,6 @@ test('the plan names what a suspended site keeps, and a doubtful caller', () => 
   ]);
 });
 
-test('the plan names an export of * that keeps open the connections of a site that leaves the file', () => {
-  const all = { Name: '*', Consumers: [{ Peer: 'shop-1' }, { Peer: 'shop-3' }] };
-  const Services = [...(APPLIED.exports?.Services ?? []), all];
-  const exports = APPLIED.exports && { ...APPLIED.exports, Services };
-  // The gateways end those of a suspended site.
-  expect(planFleet(read(FILE), { ...APPLIED, exports }).warnings).toEqual([]);
-  expect(planFleet(read('hub = "hq"'), { ...APPLIED, exports }).warnings).toContainEqual(
-    expect.stringMatching(/^The open connections of shop-1 and shop-3 stay open, .* exports "\*"/),
-  );
-});
-
 test('a site with another number is a new one, and no misspelling', () => {
   const planBeside = (...names: string[]) =>
     planFleet(read(FILE), { ...EMPTY_HUB, invited: new Map(names.map((name) => [name, ['id']])) });

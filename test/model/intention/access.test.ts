@@ -90,7 +90,7 @@ test('each call that changes is reported, and no other', () => {
 test.each([
   [[], ['allow till@shop db'], 'till in shop gains db.'],
   [[], [' web db'], 'web gains some requests to db.'],
-  [['allow * db'], [], 'every other caller loses db. Connections to db that are open stay open.'],
+  [['allow * db'], [], 'every other caller loses db. Their open calls end too.'],
   [
     ['allow till@shop db'],
     ['allow till@shop db', 'deny * db'],
@@ -113,12 +113,4 @@ test.each([
   expect(describeEffect(compareAccess(accessOf(before), accessOf(after))).join(' ')).toContain(
     words,
   );
-});
-
-test('only the connections whose export ends are said to end', () => {
-  const Exports = ['db', 'mail', 'news'].map((Service) => ({ Service, Peers: ['kiosk', 'shop'] }));
-  expect(describeEffect(compareAccess({ ...accessOf([]), Exports }, accessOf([])))).toEqual([
-    'Built-in sidecars end the open connections from kiosk to db.',
-    'Built-in sidecars end the open connections from kiosk and shop to mail and news.',
-  ]);
 });

@@ -267,7 +267,13 @@ it('takes for routine only the changes that agents and servers make by themselve
     ...['Operator.ClosedPorts', 'Operator.ReportUnmetPorts'],
     ...['Operator.ReportUnregistered', 'Operator.ReportUnsaved'],
     'Secrets.Exchange',
-    ...['Session.Renew', 'Site.Report', 'Traffic.Report', 'Withdrawal.Exchange'],
+    ...[
+      'Session.Renew',
+      'Site.Report',
+      'Traffic.Report',
+      'Withdrawal.Ended',
+      'Withdrawal.Exchange',
+    ],
   ]);
 });
 

@@ -123,19 +123,17 @@ test(
     );
     await fleet.succeed('intention delete *@shop-1 *');
     expect(await fleet.succeed('intention create -replace -deny till@shop-1 db')).toContain(
-      'till in shop-1 loses db.\nConnections to db that are open stay open.',
+      'till in shop-1 loses db.\nTheir open calls end too.',
     );
     expect(await fleet.attempt(FILE, '-yes')).toMatchObject({
       exit: 1,
       text: expect.stringContaining('would remove till@shop-1 (deny)'),
     });
     await scene.simulation.run(5 * SECOND_MS);
-    expect([await scene.call(shop, 15_432), session.isOpen]).toEqual(['', true]);
+    expect([await scene.call(shop, 15_432), session.isOpen]).toEqual(['', false]);
 
     // The file now denies the same, so it undoes nothing.
-    expect(await fleet.apply(SUSPENDED)).toContain('end the open connections from shop-1 to db');
-    await scene.simulation.run(2 * SECOND_MS);
-    expect(session.isOpen).toBe(false);
+    expect(await fleet.apply(SUSPENDED)).not.toContain('gains');
     await fleet.succeed('kv put prices/milk 2');
     await scene.simulation.run(5 * SECOND_MS);
     await awaitPrice('1');

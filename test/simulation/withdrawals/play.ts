@@ -6,6 +6,7 @@
 import { SECOND_MS } from '../../../src/base/time.ts';
 import { RIGHTS, type Use, type WayToWithdraw } from '../../../src/model/rights.ts';
 import { type Scene, storyTime, Violation } from '../everything/scene.ts';
+import type { Outcome } from '../everything/stage.ts';
 import { HARMLESS, type HarmlessChange } from './harmless.ts';
 import {
   buildSetting,
@@ -31,6 +32,12 @@ export const CASES = [...Object.keys(HARMLESS), ...Object.keys(WAYS)] as readonl
 
 /** These end all calls of the caller's place, so they come last, in this order. */
 const LAST: readonly Case[] = ['suspend', 'place-remove'];
+
+/** The commands of these say how many open calls they have ended. */
+const REPORTING: readonly Case[] = [
+  ...['intention-delete', 'intention-deny', 'fleet-edit', 'expel-caller', 'expel-service'],
+  ...['permit-remove-caller', 'permit-remove-service'],
+] as const;
 
 export interface Docket {
   readonly position: Position;
@@ -96,7 +103,8 @@ class Judge {
     const right = Object.values(RIGHTS).find((one) => one.withdrawals.some((way) => way === name));
     const trials = await this.#begin(grant.holder, right?.uses ?? []);
     await this.#beforeBystanders(name, grant.neighbours, async () => {
-      await grant.withdraw();
+      const outcome = await grant.withdraw();
+      if (REPORTING.includes(name)) this.#checkReport(name, outcome as Outcome);
       await this.#setting.scene.stage.pause(WITHDRAWN_MS);
       const working = await Promise.all(trials.map((trial) => trial.works()));
       const uses = trials.flatMap(({ use }, at) => (working[at] ? use : []));
@@ -104,6 +112,19 @@ class Judge {
       for (const trial of trials.filter(({ use }) => !uses.includes(use)))
         this.#withdrawn.push([name, trial]);
     });
+  }
+
+  /** The holder has two open calls. A site or a peer cannot ask what its partner's sidecars have done. */
+  #checkReport(name: Case, { stderr }: Outcome): void {
+    const { from, to } = this.#setting;
+    const isCounted = !(
+      name.endsWith('-caller') ? from : name.endsWith('-service') ? to : undefined
+    )?.partner;
+    // A command with `-stdio` ends with its call, and reports nothing if the service has reset that first.
+    const expected = name.endsWith('-service') ? /Ended [12] open call/ : /Ended 2 open calls/;
+    const isRight = !isCounted || expected.test(stderr);
+    if (!isRight || /not confirmed|not checked/i.test(stderr))
+      this.#find(name, `reports: ${stderr}`);
   }
 
   /** What has ended must not come back, as it could with a retry or a renewed token. */

@@ -103,7 +103,7 @@ async function byFleetFile(setting: Setting, how: 'edit' | 'suspend'): Promise<G
     };
     const path = `${server.host.home}/fleet.json`;
     await server.host.files.write(path, JSON.stringify(file));
-    await insist(scene, server, ['apply', '-yes', path]);
+    return insist(scene, server, ['apply', '-yes', path]);
   };
   await apply(names, []);
   const grant = await callersOf(setting, names, service);

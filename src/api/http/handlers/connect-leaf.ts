@@ -57,8 +57,8 @@ async function leaf(http: HttpRequest, context: HttpContext, service: string): P
   const cached = await whileOpen(http, (signal) =>
     context.cache.get<IssuedCert>(
       {
-        key: `leaf ${claim.secret} ${service}`,
-        token: options.Token,
+        // A certificate ends with its token, so no other token may get the same one.
+        key: `leaf ${digestOf(options.Token)} ${claim.secret} ${service}`,
         options: cache ?? { maxAgeMs: null, mustRevalidate: false },
         minIndex: options.MinQueryIndex,
         timeoutMs: waitMs(options.MaxQueryTime, context),

@@ -1,4 +1,4 @@
-/** `/v1/internal/connect/…`: the rights from which a built-in sidecar decides on its calls. */
+/** `/v1/internal/connect/…`: the rights from which a built-in sidecar decides on its calls, and what their withdrawal has done. */
 
 import { textOf } from '../../../base/errors/text.ts';
 import { QueryMeta } from '../../../model/blocks.ts';
@@ -7,13 +7,19 @@ import { intentionsDefault } from '../../../model/intention/default.ts';
 import { allowsConnections, enforced } from '../../../model/intention/enforced.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { Bars } from '../../../model/withdrawals/bars.ts';
+import { WithdrawalEffect } from '../../../model/withdrawals/effect.ts';
 import { isUnknownMethod } from '../../../rpc/errors.ts';
 import { INTENTION_MATCH } from '../../../rpc/methods/intention.ts';
-import { WITHDRAWAL_BARS } from '../../../rpc/methods/withdrawals.ts';
-import { jsonAnswer } from '../message.ts';
+import {
+  WITHDRAWAL_BARS,
+  WITHDRAWAL_EFFECT,
+  WITHDRAWAL_ENDED,
+} from '../../../rpc/methods/withdrawals.ts';
+import { badRequest, emptyAnswer, type HttpAnswer, jsonAnswer } from '../message.ts';
 import { type Operation, routesOf } from '../operation.ts';
 import { metaHeaders, wholeDatacenter } from '../options.ts';
-import { read } from '../plain-operations.ts';
+import { text } from '../parameters.ts';
+import { call, read } from '../plain-operations.ts';
 
 const barsJson = jsonOf(Bars);
 
@@ -36,7 +42,8 @@ export const CONNECT_RIGHTS_ROUTES = routesOf({
       Index,
     }),
   }),
-  'GET /v1/internal/connect/bars': withoutLedger(
+  'GET /v1/internal/connect/bars': whereUnknown(
+    () => jsonAnswer(barsJson.text(Bars.zero()), metaHeaders(QueryMeta.of({ KnownLeader: true }))),
     read({
       says: 'Lists the certificates and datacenters that sidecars refuse, whatever the intentions say.',
       rpc: WITHDRAWAL_BARS,
@@ -45,10 +52,30 @@ export const CONNECT_RIGHTS_ROUTES = routesOf({
       shows: (reply) => reply.Bars,
     }),
   ),
+  'PUT /v1/internal/connect/ended/{service}': call({
+    says: 'Takes the number of open calls that a built-in sidecar has ended.',
+    parameters: { count: text('How many it has ended since its last report.') },
+    rpc: WITHDRAWAL_ENDED,
+    fields: ({ http, name }) => ({ Service: name, Count: readCount(http.query.get('count')) }),
+  }),
+  'POST /v1/internal/withdrawal-effect': whereUnknown(
+    () => emptyAnswer(404),
+    call({
+      says: 'Waits until the latest withdrawals have had their effect, and reports it.',
+      rpc: WITHDRAWAL_EFFECT,
+      fields: () => ({}),
+      reply: jsonOf(WithdrawalEffect),
+    }),
+  ),
 });
 
-/** Servers of Consul keep no ledger, and so bar nothing. */
-function withoutLedger(operation: Operation): Operation {
+function readCount(given: string): number {
+  if (!/^\d{1,9}$/.test(given)) throw badRequest('count must be a whole number');
+  return Number(given);
+}
+
+/** Servers of Consul keep no ledger: they bar nothing, and know of no effect. */
+function whereUnknown(answer: () => HttpAnswer, operation: Operation): Operation {
   return {
     ...operation,
     async handler(http, context, name) {
@@ -56,8 +83,7 @@ function withoutLedger(operation: Operation): Operation {
         return await operation.handler(http, context, name);
       } catch (error) {
         if (!isUnknownMethod(textOf(error))) throw error;
-        const headers = metaHeaders(QueryMeta.of({ KnownLeader: true }));
-        return jsonAnswer(barsJson.text(Bars.zero()), headers);
+        return answer();
       }
     },
   };

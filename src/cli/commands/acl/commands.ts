@@ -79,6 +79,7 @@ export function updating(
   return {
     ...described,
     does: 'sets',
+    withdraws: () => true,
     undo: {
       by: described.path.join(' '),
       how: 'with the earlier values, which -json prints as Replaced',
@@ -150,6 +151,7 @@ export function deleting(
   return {
     ...described,
     does: 'removes',
+    withdraws: () => true,
     undo: { never: loses },
     parameters: '',
     flags: [...ACL_FLAGS, ...flags],

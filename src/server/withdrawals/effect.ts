@@ -1,0 +1,168 @@
+/**
+ * Finds out what a withdrawal has done, for the command that has made it. The primary asks all datacenters
+ * twice. Each first waits until it has the primary's rules and has reviewed its holders, and names the
+ * certificates that it has withdrawn. Each then waits until it has those of all others, asks its sites
+ * the same, and counts the calls that its sidecars have ended.
+ */
+
+import { SECOND_MS } from '../../base/time.ts';
+import type { CopyKind, CopyStatus } from '../../federation/replication/copies.ts';
+import { sitesOf } from '../../federation/sites/places.ts';
+import { hubIn } from '../../federation/sites/records.ts';
+import type { SiteLinksView } from '../../federation/sites/view.ts';
+import { readLedger } from '../../federation/withdrawals/ledger.ts';
+import { SiteRequest } from '../../model/federation/site.ts';
+import {
+  type Awaited,
+  PlaceEffect,
+  type WithdrawalEffect,
+} from '../../model/withdrawals/effect.ts';
+import type { RpcCaller } from '../../rpc/method.ts';
+import { WITHDRAWAL_AWAIT } from '../../rpc/methods/withdrawals.ts';
+import { maxIndex } from '../../state/store/index-rows.ts';
+import { trustBundles } from '../../state/store/read/peering.ts';
+import * as tables from '../../state/store/tables.ts';
+import { decode, encode } from '../../wire/msgpack/schema.ts';
+import { pause } from '../../world/pause.ts';
+import { sharedWait } from '../../world/shared-wait.ts';
+import { within } from '../../world/within.ts';
+import { callSite } from '../sites/calls.ts';
+import { hasLosses, type ReviewDeps } from './review.ts';
+
+/** What happened longer ago is not the effect of the command that asks. */
+const RECENT_MS = 30 * SECOND_MS;
+const MARKS_MAX = 256;
+/** How long a place waits for a withdrawal, and how often it looks. */
+const WAIT_MS = 3 * SECOND_MS;
+const LOOK_MS = 100;
+/** Sidecars hear of a change, ask about their callers, and report within this time. */
+const SIDECARS_MS = 400;
+/** The line takes up to this much on top of the wait. */
+const LINE_MS = 1_500;
+const SITE_ANSWER_BYTES_MAX = 16 * 1024;
+
+const REPLICAS: readonly (readonly [CopyKind, string])[] = [
+  ['config entries', tables.configEntriesTable.name],
+  ['policies', tables.aclPoliciesTable.name],
+  ['roles', tables.aclRolesTable.name],
+  ['tokens', tables.aclTokensTable.name],
+];
+
+export interface EffectDeps extends Omit<ReviewDeps, 'rightsOf'> {
+  /** Absent without ACLs. */
+  readonly rightsOf: ReviewDeps['rightsOf'] | undefined;
+  readonly rpc: RpcCaller;
+  readonly others: () => readonly string[];
+  readonly copies: () => readonly CopyStatus[];
+  readonly siteLinks: () => SiteLinksView;
+  readonly ended: EndedCallsCount;
+}
+
+/** The calls that sidecars have lately ended, in the leader's memory. */
+export class EndedCallsCount {
+  #count = 0;
+  #atMs = 0;
+
+  add(count: number, nowMs: number): void {
+    this.#count = this.take(nowMs) + count;
+    this.#atMs = nowMs;
+  }
+
+  take(nowMs: number): number {
+    const count = nowMs - this.#atMs < RECENT_MS ? this.#count : 0;
+    this.#count = 0;
+    return count;
+  }
+}
+
+/** On the leader of the primary. */
+export async function findEffect(deps: EffectDeps, Token: string): Promise<WithdrawalEffect> {
+  const view = deps.store.view();
+  const Copies = REPLICAS.map(([Kind, table]) => ({ Kind, Index: maxIndex(view, table) }));
+  const askAll = (names: readonly string[], Marks: readonly string[], Counts: boolean) =>
+    Promise.all([
+      awaitWithdrawal(deps, { Datacenter: '', Copies: [], Marks, Counts, Token }),
+      ...names.map((Datacenter) =>
+        ask(deps, Datacenter, (Counts ? 2 : 1) * (WAIT_MS + LINE_MS), (signal) =>
+          deps.rpc.call(WITHDRAWAL_AWAIT, { Datacenter, Copies, Marks, Counts, Token }, signal),
+        ),
+      ),
+    ]).then(sumOf);
+  const first = await askAll(deps.others(), [], false);
+  const heard = deps.others().filter((name) => !first.Unheard.includes(name));
+  const { EndedCalls, Unheard } = sumOf([first, await askAll(heard, first.Marks, true)]);
+  return { EndedCalls, Unheard };
+}
+
+/** On the leader of any place. */
+export async function awaitWithdrawal(deps: EffectDeps, awaited: Awaited): Promise<PlaceEffect> {
+  const { store, clock, datacenter, ended } = deps;
+  const holds = (): boolean => hasAll(deps, awaited);
+  const [hasHeard, ofSites] = await Promise.all([
+    holds() || sharedWait(clock, holds, WAIT_MS, LOOK_MS)(),
+    awaited.Counts && awaited.Marks.length > 0 ? askSites(deps, awaited.Marks) : [],
+  ]);
+  const view = store.view();
+  const hasSidecars = view.lookup(tables.servicesTable.by.kind, 'connect-proxy').length > 0;
+  if (awaited.Counts && (hasSidecars || awaited.Marks.length > 0)) await pause(clock, SIDECARS_MS);
+  const Marks = readLedger(view, 'certificates')
+    .result.filter(({ Origin, AtMs }) => Origin === datacenter && clock.now() - AtMs < RECENT_MS)
+    .map(({ Name }) => Name);
+  const EndedCalls = awaited.Counts ? ended.take(clock.monotonic()) : 0;
+  // A site hands its marks to its hub, and cannot ask what has become of them.
+  const hub = Marks.length > 0 ? hubIn(view)?.name : undefined;
+  const offline = hub === undefined || deps.siteLinks().get(hub)?.isOnline ? [] : [hub];
+  return sumOf([{ EndedCalls, Marks, Unheard: hasHeard ? offline : [datacenter] }, ...ofSites]);
+}
+
+function hasAll(deps: EffectDeps, { Copies, Marks }: Awaited): boolean {
+  const { store, rightsOf } = deps;
+  const view = store.view();
+  const lags = ({ kind, index }: CopyStatus): boolean =>
+    Copies.some(({ Kind, Index }) => Kind === kind && index < Index);
+  if (deps.copies().some(lags)) return false;
+  const own = new Set(readLedger(view, 'certificates').result.map(({ Name }) => Name));
+  const bundles = trustBundles(view).result;
+  const has = (mark: string): boolean =>
+    own.has(mark) || bundles.some(({ WithdrawnMarks }) => WithdrawnMarks.includes(mark));
+  return Marks.every(has) && !(rightsOf && hasLosses({ ...deps, rightsOf }, view));
+}
+
+/** A site knows its hub's intentions from no copy, so it is concerned only by withdrawn certificates. */
+function askSites(deps: EffectDeps, Marks: readonly string[]): Promise<readonly PlaceEffect[]> {
+  const { name: Method, request } = WITHDRAWAL_AWAIT;
+  const Body = encode(request, { Datacenter: '', Copies: [], Marks, Counts: true, Token: '' });
+  return Promise.all(
+    sitesOf(deps.store.view(), deps.datacenter).map(({ name: Site }) =>
+      ask(deps, Site, WAIT_MS + LINE_MS, async (signal) => {
+        const answer = await callSite(
+          deps.siteLinks(),
+          SiteRequest.of({ Site, Method, Body }),
+          signal,
+        );
+        if (answer.Body.length > SITE_ANSWER_BYTES_MAX) throw new Error('the answer is too long');
+        // A site speaks only for itself.
+        const { EndedCalls, Unheard } = decode(PlaceEffect, answer.Body);
+        return { EndedCalls, Marks: [], Unheard: Unheard.includes(Site) ? [Site] : [] };
+      }),
+    ),
+  );
+}
+
+/** A place that does not answer has not confirmed anything. The status says why it does not answer. */
+function ask(
+  { clock }: EffectDeps,
+  name: string,
+  limitMs: number,
+  call: (signal: AbortSignal) => Promise<PlaceEffect>,
+): Promise<PlaceEffect> {
+  return within(clock, limitMs, call).catch(() => ({ EndedCalls: 0, Marks: [], Unheard: [name] }));
+}
+
+function sumOf(effects: readonly PlaceEffect[]): PlaceEffect {
+  return {
+    EndedCalls: effects.reduce((sum, { EndedCalls }) => sum + EndedCalls, 0),
+    Unheard: [...new Set(effects.flatMap(({ Unheard }) => Unheard))].sort(),
+    Marks: [...new Set(effects.flatMap(({ Marks }) => Marks))].slice(-MARKS_MAX),
+  };
+}
