@@ -164,7 +164,8 @@ class SidecarPool {
     const all = [...this.#running.values()];
     this.#reportPorts();
     // A process that has failed to start is tried again only for a new message.
-    if (all.some(({ state }) => state === 'no certificate')) this.#tellRunner();
+    const isStale = this.#keys() !== this.#told;
+    if (isStale || all.some(({ state }) => state === 'no certificate')) this.#tellRunner();
     for (const running of all.filter(({ token }) => token !== '')) {
       // The request replaces a token that is gone, and logs it if it cannot.
       await this.#ask(running, { method: 'GET', path: '/v1/acl/token/self?stale' }).catch(() => {});
@@ -214,8 +215,13 @@ class SidecarPool {
     post.send('port-report', { type: 'closed-ports.changed', items: closed });
   }
 
+  /** An expelled host hears of no withdrawal, and an Envoy would go on admitting its certificates. */
+  #listWanted(): readonly (readonly [string, Running])[] {
+    return this.#base.views.isExpelled ? [] : [...this.#running];
+  }
+
   #keys(): string {
-    return JSON.stringify([...this.#running.keys()]);
+    return JSON.stringify(this.#listWanted().map(([key]) => key));
   }
 
   #tellRunner(): void {
@@ -227,7 +233,7 @@ class SidecarPool {
       ownHosts: [plan.node.name, Service, ...PRIVATE_DOMAINS],
       origins: plan.http.reachOrigins,
     });
-    const sidecars = Array.from(this.#running, ([key, { sidecar, isEarly }]) => ({
+    const sidecars = this.#listWanted().map(([key, { sidecar, isEarly }]) => ({
       key,
       isEarly: isEarly && isStarting,
       id: sidecar.ID,

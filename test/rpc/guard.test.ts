@@ -157,6 +157,7 @@ it('only these methods are answered with any token', () => {
     'Status.Standing',
     'Status.Survey',
     'Withdrawal.Bars',
+    'Withdrawal.Compare',
   ]);
 });
 

@@ -23,9 +23,7 @@ import { answerRightsRead } from './rights-read.ts';
 /** No sidecar has more calls. */
 const REPORTED_MAX = 100_000;
 
-export function withdrawalEndpoints(
-  deps: WriteDeps & LedgerDeps,
-): readonly ServedMethod[] {
+export function withdrawalEndpoints(deps: WriteDeps & LedgerDeps): readonly ServedMethod[] {
   return [
     serve(WITHDRAWAL_BARS, (request, origin) =>
       answerRightsRead(deps, request, origin, (reader) => readBars(reader, deps.datacenter)),

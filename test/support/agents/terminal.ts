@@ -41,7 +41,7 @@ const ADVICE =
 
 /** The sentences on who gains or loses a call. */
 const EFFECT =
-  /^((\S+|every other caller) (gains|loses) \S+\.$|Connections to \S+ that are open|The denial \S+ => ).*\n?/gm;
+  /^((\S+|every other caller) (gains|loses) \S+\.$|Their open calls end too|The denial \S+ => ).*\n?/gm;
 
 /** Standard error without what mobius adds to the texts of Consul, whose own is `recorded`. */
 export function withoutAdvice(stderr: string, recorded = ''): string {
