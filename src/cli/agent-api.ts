@@ -229,7 +229,7 @@ export async function usingAgent<T>(
   try {
     await invocation.terminal.beforeChange?.(api);
     const result = await work(api);
-    if (seen.writes.hasWritten) await invocation.terminal.afterChange?.(api);
+    if (seen.writes.hasWritten) await invocation.terminal.afterChange?.();
     return result;
   } catch (error) {
     const datacenter = invocation.flags.string('datacenter') ?? '';

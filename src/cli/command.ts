@@ -34,7 +34,7 @@ export interface Terminal {
   /** Set by `guardChange` for a command with `foresee`. `usingAgent` awaits it before the command's work. */
   readonly beforeChange?: (api: AgentReader) => Promise<void>;
   /** Set by `guardChange` for a command that `withdraws`. `usingAgent` awaits it after work that has written. */
-  readonly afterChange?: (api: AgentReader) => Promise<void>;
+  readonly afterChange?: () => Promise<void>;
   /** Set by a process: from now on it ends when the reader of its output has gone, as after `| head`. */
   endWithReader?(): void;
   /** The client with which a command calls its agent; by default one over HTTP. Simulations set it. */

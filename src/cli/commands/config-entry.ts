@@ -27,7 +27,7 @@ import { cutOffWarnings } from '../call-problems.ts';
 import { difference, nothingToRemove } from '../changes.ts';
 import { type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { UNDO_BY_HISTORY } from '../effect/undo.ts';
-import { describeWithdrawal } from '../effect/withdrawal.ts';
+import { watchWithdrawal } from '../effect/withdrawal.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { jsonForm } from '../json-output.ts';
 import { announcesRemoval, judged, lookAtEntry, partOf } from '../look.ts';
@@ -180,6 +180,8 @@ for the whole mesh and for gateways need mesh = "write".`,
       const cas = given.bool('cas') ? (given.int('modify-index') ?? 0) : undefined;
       const before = await lookAtEntry(api, json);
       const written = { Kind: `${entry.Kind}`, Name: `${entry.Name}` };
+      // Only the file says whether this run can take a right away.
+      const describeEnd = decidesOnCalls(written) && (await watchWithdrawal(api));
       const describeEffect = await watchAccess(api, written);
       const answer = await attempt(`Error writing config entry ${name}`, () =>
         api.send('PUT /v1/config', { cas }, json),
@@ -190,8 +192,7 @@ for the whole mesh and for gateways need mesh = "write".`,
       terminal.out(`Config entry written: ${name}\n`);
       terminal.err(await describeEffect());
       terminal.err(await cutOffWarnings(api, written));
-      // Only the file says whether this run can take a right away.
-      if (decidesOnCalls(written)) terminal.err(await describeWithdrawal(api));
+      if (describeEnd) terminal.err(await describeEnd());
       return judged(before, (found) => difference(found?.current, found?.wanted ?? {}));
     }),
   };

@@ -19,27 +19,34 @@ import type { AgentReader, Foreseen } from './foresight.ts';
 import { findMistake } from './line.ts';
 import { agrees } from './question.ts';
 import { makeRefusalError } from './refusal.ts';
-import { describeWithdrawal } from './withdrawal.ts';
+import { watchWithdrawal } from './withdrawal.ts';
 
 /** Throws if the line is mistaken. Returns the terminal with which the command is run. */
 export function guardChange(
   command: Command,
   flags: Flags,
-  given: Terminal,
+  terminal: Terminal,
   hasEnd: boolean,
 ): Terminal {
   const mistake = findMistake(command, flags, hasEnd);
   if (mistake !== undefined) throw makeRefusalError(command, flags, mistake);
-  const { foresee, withdraws } = command;
-  const afterChange = async (api: AgentReader) => given.err(await describeWithdrawal(api));
-  const terminal = withdraws?.(flags) ? { ...given, afterChange } : given;
-  if (foresee === undefined) return terminal;
-  let judged: Promise<void> | undefined;
-  const beforeChange = (api: AgentReader): Promise<void> => {
-    judged ??= foresee(api, flags, terminal).then((seen) => judge(command, flags, terminal, seen));
-    return judged;
+  const { foresee } = command;
+  const withdraws = command.withdraws?.(flags) === true;
+  if (foresee === undefined && !withdraws) return terminal;
+  let describeEffect: (() => Promise<string>) | undefined;
+  const prepare = async (api: AgentReader): Promise<void> => {
+    if (foresee) await judge(command, flags, terminal, await foresee(api, flags, terminal));
+    if (withdraws) describeEffect = await watchWithdrawal(api);
   };
-  return { ...terminal, beforeChange };
+  let prepared: Promise<void> | undefined;
+  const beforeChange = (api: AgentReader): Promise<void> => {
+    prepared ??= prepare(api);
+    return prepared;
+  };
+  const afterChange = async (): Promise<void> => {
+    if (describeEffect) terminal.err(await describeEffect());
+  };
+  return { ...terminal, beforeChange, afterChange };
 }
 
 async function judge(

@@ -8,18 +8,30 @@ import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { WithdrawalEffect } from '../../model/withdrawals/effect.ts';
 import type { AgentApi } from '../agent-api.ts';
-import { look } from '../look.ts';
+import { type Look, look } from '../look.ts';
 
 /** The servers wait for places that are slow, twice. */
 const ANSWER_MS = 20 * SECOND_MS;
 
+const PATH = '/v1/internal/withdrawal-effect';
+
 /**
- * Resolves with the lines for standard error. There are none with an agent or servers of Consul, or for a
- * token that may not know of all services.
+ * Call it before the withdrawal, and the function that it returns afterwards. That resolves with the lines
+ * for standard error. There are none with an agent or servers of Consul, or for a token that may not know
+ * of all services.
  */
-export async function describeWithdrawal(api: Pick<AgentApi, 'ask'>): Promise<string> {
-  const asked = { body: '', timeoutMs: ANSWER_MS };
-  const seen = await look<WithdrawalEffect>(api, '/v1/internal/withdrawal-effect', asked);
+export async function watchWithdrawal(api: Pick<AgentApi, 'ask'>): Promise<() => Promise<string>> {
+  const before = await look<{ readonly Since?: number }>(api, PATH, { query: { dc: undefined } });
+  return async () => {
+    if ('unknown' in before) return describeEffect(before);
+    const since = before.found?.Since;
+    if (since === undefined) return '';
+    const asked = { query: { since: `${since}` }, body: '', timeoutMs: ANSWER_MS };
+    return describeEffect(await look<WithdrawalEffect>(api, PATH, asked));
+  };
+}
+
+function describeEffect(seen: Look<WithdrawalEffect>): string {
   if ('unknown' in seen) {
     if (isRefusal(seen.unknown)) return '';
     return `${describeUnchecked('which open calls this has ended', seen.unknown)}\n`;

@@ -4,23 +4,26 @@ import { bool, list, str, struct, type TypeOf, u64 } from '../../wire/msgpack/sc
 import { record } from '../record.ts';
 
 export const WithdrawalEffect = record('WithdrawalEffect', {
-  /** The open calls that built-in sidecars have just ended, and that no earlier answer has counted. */
+  /** The open calls that built-in sidecars have ended since the command began. */
   EndedCalls: u64,
   /** The datacenters and sites that have not confirmed the withdrawal. */
   Unheard: list(str),
 });
 export type WithdrawalEffect = TypeOf<typeof WithdrawalEffect>;
 
+/** `AgoMs` is the time since the command began. It is no point in time, since the clocks of places differ. */
+export const EffectQuestion = struct({ Datacenter: str, AgoMs: u64, Token: str });
+export type EffectQuestion = TypeOf<typeof EffectQuestion>;
+
 /** What a place is to wait for. */
 export const Awaited = struct({
-  Datacenter: str,
+  ...EffectQuestion.fields,
   /** The indexes of the primary that a secondary's replicas must reach. */
   Copies: list(struct({ Kind: str, Index: u64 })),
   /** The marks of the certificates that were just withdrawn. */
   Marks: list(str),
   /** Whether it then waits for its sidecars and its sites, and counts the calls that they have ended. */
   Counts: bool,
-  Token: str,
 });
 export type Awaited = TypeOf<typeof Awaited>;
 

@@ -1,16 +1,17 @@
 /** `Withdrawal.…`: the ledger of withdrawn rights, and what sidecars need of it. */
 
 import { SECOND_MS } from '../../base/time.ts';
-import { DCSpecificRequest, WriteRequest } from '../../model/blocks.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
 import { IndexedBars } from '../../model/withdrawals/bars.ts';
 import {
   Awaited,
+  EffectQuestion,
   EndedCalls,
   PlaceEffect,
   WithdrawalEffect,
 } from '../../model/withdrawals/effect.ts';
 import { LedgerExcerpt, LedgerExchange } from '../../model/withdrawals/withdrawal.ts';
-import { bool, str, struct } from '../../wire/msgpack/schema.ts';
+import { bool } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
@@ -53,17 +54,16 @@ export const WITHDRAWAL_ENDED: RpcMethod<EndedCalls, boolean> = {
 };
 
 /** Waits until the latest withdrawals have had their effect in all places, and reports it. */
-export const WITHDRAWAL_EFFECT: RpcMethod<WriteRequest & { Datacenter: string }, WithdrawalEffect> =
-  {
-    name: 'Withdrawal.Effect',
-    request: struct({ Datacenter: str, ...WriteRequest.fields }),
-    reply: WithdrawalEffect,
-    effect: ROUTINE_READ,
-    sinceProtocol: 2,
-    limitMs: 20 * SECOND_MS,
-    needs: WITHDRAWS,
-    routing: { to: 'primary', access: 'read' },
-  };
+export const WITHDRAWAL_EFFECT: RpcMethod<EffectQuestion, WithdrawalEffect> = {
+  name: 'Withdrawal.Effect',
+  request: EffectQuestion,
+  reply: WithdrawalEffect,
+  effect: ROUTINE_READ,
+  sinceProtocol: 2,
+  limitMs: 20 * SECOND_MS,
+  needs: WITHDRAWS,
+  routing: { to: 'primary', access: 'read' },
+};
 
 /** The part of one place in `Withdrawal.Effect`. */
 export const WITHDRAWAL_AWAIT: RpcMethod<Awaited, PlaceEffect> = {

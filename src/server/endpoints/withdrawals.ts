@@ -43,7 +43,7 @@ export function effectEndpoints(given: Omit<EffectDeps, 'ended'>): readonly Serv
       deps.ended.add(Math.min(Count, REPORTED_MAX), deps.clock.monotonic());
       return true;
     }),
-    serve(WITHDRAWAL_EFFECT, ({ Token }) => findEffect(deps, Token)),
+    serve(WITHDRAWAL_EFFECT, (question) => findEffect(deps, question)),
     serve(WITHDRAWAL_AWAIT, (awaited) => awaitWithdrawal(deps, awaited)),
   ];
 }

@@ -14,6 +14,7 @@ import { readLedger } from '../../federation/withdrawals/ledger.ts';
 import { SiteRequest } from '../../model/federation/site.ts';
 import {
   type Awaited,
+  type EffectQuestion,
   PlaceEffect,
   type WithdrawalEffect,
 } from '../../model/withdrawals/effect.ts';
@@ -29,8 +30,8 @@ import { within } from '../../world/within.ts';
 import { callSite } from '../sites/calls.ts';
 import { hasLosses, type ReviewDeps } from './review.ts';
 
-/** What happened longer ago is not the effect of the command that asks. */
-const RECENT_MS = 30 * SECOND_MS;
+/** So many reports of sidecars are kept. */
+const REPORTS_MAX = 4_096;
 const MARKS_MAX = 256;
 /** How long a place waits for a withdrawal, and how often it looks. */
 const WAIT_MS = 3 * SECOND_MS;
@@ -39,6 +40,7 @@ const LOOK_MS = 100;
 const SIDECARS_MS = 400;
 /** The line takes up to this much on top of the wait. */
 const LINE_MS = 1_500;
+const UNDER_WAY_MS = 500;
 const SITE_ANSWER_BYTES_MAX = 16 * 1024;
 
 const REPLICAS: readonly (readonly [CopyKind, string])[] = [
@@ -60,34 +62,36 @@ export interface EffectDeps extends Omit<ReviewDeps, 'rightsOf'> {
 
 /** The calls that sidecars have lately ended, in the leader's memory. */
 export class EndedCallsCount {
-  #count = 0;
-  #atMs = 0;
+  readonly #reports: { readonly count: number; readonly atMs: number }[] = [];
 
-  add(count: number, nowMs: number): void {
-    this.#count = this.take(nowMs) + count;
-    this.#atMs = nowMs;
+  add(count: number, atMs: number): void {
+    if (this.#reports.push({ count, atMs }) > REPORTS_MAX) this.#reports.shift();
   }
 
-  take(nowMs: number): number {
-    const count = nowMs - this.#atMs < RECENT_MS ? this.#count : 0;
-    this.#count = 0;
-    return count;
+  since(sinceMs: number): number {
+    return this.#reports.reduce((sum, { count, atMs }) => sum + (atMs >= sinceMs ? count : 0), 0);
   }
 }
 
 /** On the leader of the primary. */
-export async function findEffect(deps: EffectDeps, Token: string): Promise<WithdrawalEffect> {
-  const view = deps.store.view();
-  const Copies = REPLICAS.map(([Kind, table]) => ({ Kind, Index: maxIndex(view, table) }));
-  const askAll = (names: readonly string[], Marks: readonly string[], Counts: boolean) =>
-    Promise.all([
-      awaitWithdrawal(deps, { Datacenter: '', Copies: [], Marks, Counts, Token }),
+export async function findEffect(
+  deps: EffectDeps,
+  { AgoMs, Token }: EffectQuestion,
+): Promise<WithdrawalEffect> {
+  const { store, clock, rpc } = deps;
+  const beganMs = clock.monotonic() - AgoMs;
+  const Copies = REPLICAS.map(([Kind, table]) => ({ Kind, Index: maxIndex(store.view(), table) }));
+  const askAll = (names: readonly string[], Marks: readonly string[], Counts: boolean) => {
+    const awaited = { AgoMs: Math.ceil(clock.monotonic() - beganMs), Marks, Counts, Token };
+    return Promise.all([
+      awaitWithdrawal(deps, { ...awaited, Datacenter: '', Copies: [] }),
       ...names.map((Datacenter) =>
         ask(deps, Datacenter, (Counts ? 2 : 1) * (WAIT_MS + LINE_MS), (signal) =>
-          deps.rpc.call(WITHDRAWAL_AWAIT, { Datacenter, Copies, Marks, Counts, Token }, signal),
+          rpc.call(WITHDRAWAL_AWAIT, { ...awaited, Datacenter, Copies }, signal),
         ),
       ),
     ]).then(sumOf);
+  };
   const first = await askAll(deps.others(), [], false);
   const heard = deps.others().filter((name) => !first.Unheard.includes(name));
   const { EndedCalls, Unheard } = sumOf([first, await askAll(heard, first.Marks, true)]);
@@ -97,18 +101,21 @@ export async function findEffect(deps: EffectDeps, Token: string): Promise<Withd
 /** On the leader of any place. */
 export async function awaitWithdrawal(deps: EffectDeps, awaited: Awaited): Promise<PlaceEffect> {
   const { store, clock, datacenter, ended } = deps;
+  // The question has been on the line for a while.
+  const agoMs = awaited.AgoMs + (awaited.Datacenter === '' ? 0 : UNDER_WAY_MS);
+  const began = { wallMs: clock.now() - agoMs, monotonicMs: clock.monotonic() - agoMs };
   const holds = (): boolean => hasAll(deps, awaited);
   const [hasHeard, ofSites] = await Promise.all([
     holds() || sharedWait(clock, holds, WAIT_MS, LOOK_MS)(),
-    awaited.Counts && awaited.Marks.length > 0 ? askSites(deps, awaited.Marks) : [],
+    awaited.Counts && awaited.Marks.length > 0 ? askSites(deps, awaited) : [],
   ]);
   const view = store.view();
   const hasSidecars = view.lookup(tables.servicesTable.by.kind, 'connect-proxy').length > 0;
   if (awaited.Counts && (hasSidecars || awaited.Marks.length > 0)) await pause(clock, SIDECARS_MS);
   const Marks = readLedger(view, 'certificates')
-    .result.filter(({ Origin, AtMs }) => Origin === datacenter && clock.now() - AtMs < RECENT_MS)
+    .result.filter(({ Origin, AtMs }) => Origin === datacenter && AtMs >= Math.floor(began.wallMs))
     .map(({ Name }) => Name);
-  const EndedCalls = awaited.Counts ? ended.take(clock.monotonic()) : 0;
+  const EndedCalls = awaited.Counts ? ended.since(began.monotonicMs) : 0;
   // A site hands its marks to its hub, and cannot ask what has become of them.
   const hub = Marks.length > 0 ? hubIn(view)?.name : undefined;
   const offline = hub === undefined || deps.siteLinks().get(hub)?.isOnline ? [] : [hub];
@@ -129,15 +136,16 @@ function hasAll(deps: EffectDeps, { Copies, Marks }: Awaited): boolean {
 }
 
 /** A site knows its hub's intentions from no copy, so it is concerned only by withdrawn certificates. */
-function askSites(deps: EffectDeps, Marks: readonly string[]): Promise<readonly PlaceEffect[]> {
+function askSites(deps: EffectDeps, awaited: Awaited): Promise<readonly PlaceEffect[]> {
   const { name: Method, request } = WITHDRAWAL_AWAIT;
-  const Body = encode(request, { Datacenter: '', Copies: [], Marks, Counts: true, Token: '' });
+  const bodyFor = (Datacenter: string) =>
+    encode(request, { ...awaited, Datacenter, Copies: [], Token: '' });
   return Promise.all(
     sitesOf(deps.store.view(), deps.datacenter).map(({ name: Site }) =>
       ask(deps, Site, WAIT_MS + LINE_MS, async (signal) => {
         const answer = await callSite(
           deps.siteLinks(),
-          SiteRequest.of({ Site, Method, Body }),
+          SiteRequest.of({ Site, Method, Body: bodyFor(Site) }),
           signal,
         );
         if (answer.Body.length > SITE_ANSWER_BYTES_MAX) throw new Error('the answer is too long');

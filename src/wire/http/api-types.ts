@@ -162,7 +162,8 @@ export interface Operations {
   'GET /v1/internal/ui/service-traffic/{service}': { values: { service: string; dc?: Text }; body: null; reply: readonly (Schemas['Calls'])[] };
   'GET /v1/internal/ui/services': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; filter?: Text; peer?: Text }; body: null; reply: readonly (Readonly<{ Kind?: string; Name: string; Datacenter: string; Tags: readonly (string)[] | null; Nodes: readonly (string)[] | null; ExternalSources: readonly (string)[] | null; InstanceCount: number; ChecksPassing: number; ChecksWarning: number; ChecksCritical: number; GatewayConfig: Readonly<{ AssociatedServiceCount?: number; Addresses?: readonly (string)[] }>; ConnectNative?: boolean; PeerName?: string; ConnectedWithProxy: boolean; ConnectedWithGateway: boolean }>)[] | null };
   'GET /v1/internal/ui/traffic': { values: { dc?: Text }; body: null; reply: readonly (Schemas['Calls'])[] };
-  'POST /v1/internal/withdrawal-effect': { values: { dc?: Text }; body: null; reply: Schemas['WithdrawalEffect'] };
+  'GET /v1/internal/withdrawal-effect': { values: Record<string, never>; body: null; reply: Schemas['Moment'] };
+  'POST /v1/internal/withdrawal-effect': { values: { dc?: Text; since?: Text }; body: null; reply: Schemas['WithdrawalEffect'] };
   'GET /v1/kv-search': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; prefix?: Text; contains?: Text; after?: Text; separator?: Text; limit?: Whole }; body: null; reply: Readonly<{ Keys: readonly (string)[]; Next: string | null }> };
   'GET /v1/kv/{key}': { values: { key: string; dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; keys?: Flag; raw?: Flag; recurse?: Flag; separator?: Text; seperator?: Text; exact?: Flag }; body: null; reply: readonly (Schemas['DirEntry'])[] | readonly (string)[] };
   'PUT /v1/kv/{key}': { values: { key: string; dc?: Text; flags?: Whole; cas?: Whole; acquire?: Text; release?: Text; exact?: Flag }; body: null; reply: boolean };
@@ -416,6 +417,7 @@ export interface Schemas {
   MeshGatewayConfigInput: Readonly<{ Mode?: string | null }>;
   MeshGatewayConfigOfAgent: Readonly<{ Mode?: string }>;
   MeshGatewayConfigStored: Readonly<{ Mode?: string }>;
+  Moment: Readonly<{ Since: number }>;
   MoveFollower: Readonly<{ Name: string; Kind: string; State: string; NeedsFormer: boolean; Error?: string }>;
   Node: Readonly<{ ID: string; Node: string; Address: string; Datacenter: string; TaggedAddresses: Readonly<Record<string, string>> | null; Meta: Readonly<Record<string, string>> | null; Locality?: Schemas['Locality'] | null; PeerName?: string; CreateIndex: number; ModifyIndex: number }>;
   NodeInfoStored: Readonly<{ ID: string; Node: string; Address: string; PeerName?: string; TaggedAddresses: Readonly<Record<string, string>> | null; Meta: Readonly<Record<string, string>> | null; Services: readonly (Schemas['NodeServiceStored'])[]; Checks: readonly (Schemas['HealthCheckStored'])[] }>;
