@@ -33,7 +33,7 @@ export function restorePlanText({
   ].join('');
 }
 
-/** A server of release 1.1.0 withholds nothing, and sends no list. */
+/** A server of protocol 1 withholds nothing, and sends no list. */
 export function withdrawnText(lines: readonly string[] = []): string {
   return section('Withdrawn after the snapshot, and not brought back:', lines);
 }

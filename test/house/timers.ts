@@ -42,7 +42,7 @@ export const TIMERS: Readonly<Record<string, string>> = {
     actors/assembly/leader-parts:1 actors/assembly/start:1 actors/bus:1 actors/demo/checker:1 actors/fsm:2
     actors/gossip/pool:1 actors/gossip/snapshot-file:1 actors/leader/autopilot:2 actors/leader/federation-checks:1
     actors/leader/primary-join:1 actors/leader/replicator:1 actors/mesh/proxies:1 actors/mesh/proxy-watch:1
-    actors/mesh/streams:2 actors/processes/child-tree:1 actors/raft/applied-waiters:1 actors/raft/binding:2
+    actors/mesh/streams:3 actors/processes/child-tree:1 actors/raft/applied-waiters:1 actors/raft/binding:2
     actors/raft/consensus:1 actors/raft/leader-watch:2 actors/raft/log-end:1 actors/raft/state-machine:1
     actors/raft/storage:1 actors/rpc/rpc-router:1 actors/server/store-quota:1`,
   'It paces or limits one step that an actor has started, and ends with that step.': `

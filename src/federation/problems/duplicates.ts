@@ -17,7 +17,10 @@ export function identifyReport({ Kind, Fields }: Reported): string {
 /** Keeps the first report of each problem. */
 export function eachOnce<One>(all: readonly One[], identify: (one: One) => string): One[] {
   const seen = new Set<string>();
-  return all.filter((one) => seen.size < seen.add(identify(one)).size);
+  return all.filter((one) => {
+    const identity = identify(one);
+    return !seen.has(identity) && seen.add(identity);
+  });
 }
 
 /** The `Digest` of a problem. */

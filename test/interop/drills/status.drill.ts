@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { playStatusRow, STATUS_ROWS, type StatusRow } from '../../support/faults/status-table.ts';
-import { earlierMobiusPeer, LAST_RELEASE } from '../earlier-builds.ts';
+import { earlierMobiusPeer, RELEASE_1_0_0 } from '../earlier-builds.ts';
 import { CHROMIUM } from '../page/browser.ts';
 import { FirstScreen } from '../page/first-screen.ts';
 import { figure, skipLoudly } from '../program.ts';
@@ -11,7 +11,7 @@ import { ProcessStartedLab } from '../status-lab.ts';
 
 const NAMED_MS_MAX = 30_000;
 
-const earlier = earlierMobiusPeer(LAST_RELEASE);
+const earlier = earlierMobiusPeer(RELEASE_1_0_0);
 const lab = new ProcessStartedLab('path' in earlier ? earlier.path : undefined);
 const screen = CHROMIUM === undefined ? undefined : new FirstScreen(lab);
 if (screen === undefined) skipLoudly('the first screen of the page', 'chromium is not on the PATH');
