@@ -8,7 +8,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import type { Role } from '../../src/federation/charter/role.ts';
 import { readGapIndex } from '../../src/federation/lineage/records.ts';
-import { readLedger } from '../../src/federation/withdrawals/ledger.ts';
+import { readLedgerIndex } from '../../src/federation/withdrawals/ledger.ts';
 import { type ExchangeDeps, exchangeLedger } from '../../src/server/withdrawals/exchange.ts';
 import type { StoreReader } from '../../src/state/store/view.ts';
 import type { Log } from '../../src/world/log/log.ts';
@@ -44,7 +44,7 @@ export function ledgerExchangeDuty(deps: LedgerExchangeDeps): ChildSpec {
 
 /** A datacenter that has gone back in time has lost what it has confirmed. */
 function readVersion(reader: StoreReader): number {
-  return Math.max(readLedger(reader).index, readGapIndex(reader));
+  return Math.max(readLedgerIndex(reader), readGapIndex(reader));
 }
 
 function choosePartners({ role, store, others, primaryCalls }: LedgerExchangeDeps): Partners {

@@ -34,6 +34,12 @@ export function readLedger(reader: StoreReader, kind?: WithdrawalKind) {
   return { index: rows.at(-1)?.ModifyIndex ?? 0, result };
 }
 
+/** The index of the latest entry. Unlike `readLedger`, this neither sorts nor parses. */
+export function readLedgerIndex(reader: StoreReader): number {
+  const rows = reader.scan(systemMetadataTable, ROWS.withdrawals.prefix);
+  return rows.reduce((latest, { ModifyIndex }) => Math.max(latest, ModifyIndex), 0);
+}
+
 export function isWithdrawn(reader: StoreReader, Kind: WithdrawalKind, Name: string): boolean {
   return checkedRecordIn(reader, rowOf({ Kind, Name }))?.IsRevived === false;
 }
