@@ -25,6 +25,7 @@ const PLAYS = {
   'cut-off-client': (scene) => cutOffClient(scene, false),
   'hour-of-client': (scene) => cutOffClient(scene, true),
   'cut-off-spoke': (scene) => withoutLine(scene, 'spoke', 4 * MINUTE_MS),
+  'hour-of-site': (scene) => withoutLine(scene, 'site', 1.5 * HOUR_MS, '1h'),
   'week-of-site': (scene) => withoutLine(scene, 'site', 7 * DAY_MS),
   'week-of-spoke': (scene) => withoutLine(scene, 'spoke', 7 * DAY_MS),
   'minutes-without-leader': (scene) => withoutLeader(scene, 5 * MINUTE_MS),
@@ -237,11 +238,12 @@ async function keepWorking(scene: Scene, probes: readonly Probe[], forMs: number
   }
 }
 
-/** The hub withdraws a right that the place cannot hear of. */
-async function withoutLine(scene: Scene, kind: 'site' | 'spoke', forMs: number): Promise<void> {
+/** The hub withdraws a right that the place cannot hear of. `lifetime` is that of its certificates. */
+async function withoutLine(scene: Scene, kind: 'site' | 'spoke', forMs: number, lifetime?: string) {
   const hub = firstServer(scene.primary);
   const place: Datacenter = await addDatacenter(scene, kind);
   const server = firstServer(place);
+  if (lifetime !== undefined) await setLifetime(scene, place, lifetime);
   const other = await addUser(scene, 'web', hub, hub);
   const probes = await ownWork(scene, server, server);
   separate(scene, [server], [hub]);
@@ -253,7 +255,8 @@ async function withoutLine(scene: Scene, kind: 'site' | 'spoke', forMs: number):
 
 async function withoutLeader(scene: Scene, forMs: number): Promise<void> {
   const [leader, survivor, third] = await growToThree(scene);
-  if (forMs > HOUR_MS) await lengthenCertificates(scene);
+  // Only a leader signs certificates, and by default they last for 72 hours.
+  if (forMs > HOUR_MS) await setLifetime(scene, scene.primary, '720h');
   const other = await addUser(scene, 'web', leader, leader);
   await other.deleteToken(leader);
   const probes = await ownWork(scene, survivor, survivor);
@@ -261,10 +264,9 @@ async function withoutLeader(scene: Scene, forMs: number): Promise<void> {
   await keepWorking(scene, probes, forMs);
 }
 
-/** Only a leader signs certificates, and by default they last for 72 hours. */
-async function lengthenCertificates(scene: Scene): Promise<void> {
+async function setLifetime(scene: Scene, place: Datacenter, LeafCertTTL: string): Promise<void> {
   const path = '/v1/connect/ca/configuration';
-  const { Provider, Config } = JSON.parse((await answerOf(scene, scene.primary, { path })).text);
-  const body = JSON.stringify({ Provider, Config: { ...Config, LeafCertTTL: '720h' } });
-  await answerOf(scene, scene.primary, { method: 'PUT', path, body });
+  const { Provider, Config } = JSON.parse((await answerOf(scene, place, { path })).text);
+  const body = JSON.stringify({ Provider, Config: { ...Config, LeafCertTTL } });
+  await answerOf(scene, place, { method: 'PUT', path, body });
 }
