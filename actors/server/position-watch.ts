@@ -30,8 +30,7 @@ export function createPositionWatchActor(
         log.error('refuses tokens and new calls, since it cannot get a withdrawal', lack);
       },
       resumeGranting: () => {
-        rights.setLack(undefined);
-        log.info('accepts tokens and new calls again');
+        if (rights.setLack(undefined)) log.info('accepts tokens and new calls again');
       },
     },
   });

@@ -78,7 +78,8 @@ export const positionWatchMachine = s.createMachine({
     'Compares the withdrawals that other servers announce with those that this one has, and stops it from granting while it lacks one.',
   options: { maxIterations: 1000 },
   context: { claims: '', tried: '', applied: '', attempts: 0, error: '' },
-  entry: 'readClaims',
+  // An actor that has crashed may have left the server refusing.
+  entry: ['resumeGranting', 'readClaims'],
   on: {
     'lan-members.changed': { actions: 'readClaims' },
     'wan-members.changed': { actions: 'readClaims' },

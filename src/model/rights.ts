@@ -4,6 +4,8 @@
  * and does not compile until it can play each withdrawal and each use.
  */
 
+import type { WithdrawalKind } from './withdrawals/withdrawal.ts';
+
 /** What the holder of a right can do with it. */
 export type Use =
   | 'new call'
@@ -13,13 +15,16 @@ export type Use =
   | 'request'
   | 'stale read'
   | 'blocking query'
-  | 'private key';
+  | 'private key'
+  | 'shared key';
 
 interface Right {
   /** The uses that end with the right. */
   readonly uses: readonly [Use, ...Use[]];
   /** The ways to take it from its holder. Each has a name that no other right uses. */
   readonly withdrawals: readonly [string, ...string[]];
+  /** The entries that its withdrawal leaves in the ledger. Each kind of entry belongs to some right. */
+  readonly entries: readonly WithdrawalKind[];
 }
 
 const PORT_CALLS = ['new call', 'open call'] as const;
@@ -30,21 +35,33 @@ export const RIGHTS = {
   intention: {
     uses: CALLS,
     withdrawals: ['intention-delete', 'intention-deny', 'fleet-edit', 'allow-edit', 'suspend'],
+    entries: ['intention', 'export', 'suspension'],
   },
   /** A port of a host leads to a service. */
-  port: { uses: PORT_CALLS, withdrawals: ['reach-remove'] },
+  port: { uses: PORT_CALLS, withdrawals: ['reach-remove'], entries: [] },
   /** A program of a host takes the calls of a service. */
-  exposure: { uses: CALLS, withdrawals: ['expose-remove'] },
+  exposure: { uses: CALLS, withdrawals: ['expose-remove'], entries: ['intention', 'export'] },
   /** A client agent may use the name of a service. */
-  permit: { uses: CALLS, withdrawals: ['permit-remove-caller', 'permit-remove-service'] },
+  permit: {
+    uses: CALLS,
+    withdrawals: ['permit-remove-caller', 'permit-remove-service'],
+    entries: ['permit', 'certificates'],
+  },
   /** A host is a member of its datacenter. */
-  node: { uses: CALLS, withdrawals: ['expel-caller', 'expel-service'] },
+  node: {
+    uses: CALLS,
+    withdrawals: ['expel-caller', 'expel-service'],
+    entries: ['secret', 'certificates'],
+  },
   /** A datacenter, a site or a peer is connected to this one. */
-  place: { uses: CALLS, withdrawals: ['place-remove'] },
+  place: { uses: CALLS, withdrawals: ['place-remove'], entries: ['site'] },
+  /** Another place gets the keys below a prefix. */
+  share: { uses: ['shared key'], withdrawals: ['unshare'], entries: ['share'] },
   /** A token may read keys, and act as a service. */
   token: {
     uses: [...CALLS, 'request', 'stale read', 'blocking query', 'private key'],
     withdrawals: ['token-delete', 'token-expire', 'token-narrow', 'policy-delete'],
+    entries: ['token', 'certificates'],
   },
 } as const satisfies Record<string, Right>;
 

@@ -60,9 +60,12 @@ export class AmendedStore implements RightsSource {
     if (amendments.length > 0) this.amend([...this.#amendments, ...amendments]);
   }
 
-  setLack(lack: Lack | undefined): void {
+  /** Returns whether that has changed anything. */
+  setLack(lack: Lack | undefined): boolean {
+    if (lack === this.#lack) return false;
     this.#lack = lack;
     this.#changed();
+    return true;
   }
 
   get isAmended(): boolean {

@@ -34,6 +34,7 @@ export const USES: Readonly<Record<Use, Begin>> = {
   request: (_, holder) => trialOfRead(holder, ''),
   'stale read': (_, holder) => trialOfRead(holder, '&stale'),
   'blocking query': followKey,
+  'shared key': followShare,
   'private key': async (_, holder) => ({
     works: async () => {
       const { text } = await get(holder, `/v1/agent/connect/ca/leaf/${holder.name}`);
@@ -89,6 +90,24 @@ async function followKey(scene: Scene, holder: Holder): Promise<Trial> {
     },
     close: () => {
       isOpen = false;
+    },
+  };
+}
+
+/** The prefix that the place of the service shares with the place of the holder. */
+export function sharedPrefix({ name }: Holder): string {
+  return `shared/${name}/`;
+}
+
+/** The share works if a value that is written now arrives. */
+async function followShare(scene: Scene, holder: Holder): Promise<Trial> {
+  const path = `/v1/kv/${sharedPrefix(holder)}price`;
+  return {
+    works: async () => {
+      const value = `${scene.number()}`;
+      await ask(holder.service.node, 'PUT', path, value);
+      await scene.stage.pause(2 * SECOND_MS);
+      return (await ask(holder.node, 'GET', `${path}?raw`)).text === value;
     },
   };
 }

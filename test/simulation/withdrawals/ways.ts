@@ -1,6 +1,7 @@
 /** Grants each kind of right, and then withdraws it in each of the declared ways. */
 
 import { MINUTE_MS } from '../../../src/base/time.ts';
+import { PLACE_KINDS } from '../../../src/model/federation/place-kinds.ts';
 import type { WayToWithdraw } from '../../../src/model/rights.ts';
 import type { Node } from '../everything/node.ts';
 import { answerOf, insist, type Line } from '../everything/operator.ts';
@@ -16,7 +17,7 @@ import {
   type Setting,
   startProgram,
 } from './setting.ts';
-import { KEYS } from './uses.ts';
+import { KEYS, sharedPrefix } from './uses.ts';
 
 export interface Grant {
   readonly holder: Holder;
@@ -50,6 +51,7 @@ export const WAYS: Readonly<Record<WayToWithdraw, Way>> = {
   'expel-caller': (setting) => byCallersHost(setting, expulsion),
   'expel-service': (setting) => byServicesHost(setting, expulsion),
   'place-remove': byPlace,
+  unshare: byShare,
   'token-delete': (setting) => byToken(setting, ({ AccessorID }) => ['token', AccessorID]),
   'token-expire': (setting) => byToken(setting, 'expires'),
   'token-narrow': (setting) =>
@@ -168,6 +170,15 @@ async function byPlace(setting: Setting): Promise<Grant | undefined> {
   const line: Line =
     position === 'peer' ? ['peering delete', `-name=${name}`] : ['federation remove', '-yes', name];
   return { holder, neighbours: [], withdraw: () => insist(scene, scene.primary, line) };
+}
+
+async function byShare(setting: Setting): Promise<Grant | undefined> {
+  const { scene, from, to, position } = setting;
+  if (position === 'local' || !PLACE_KINDS[position].getsShares) return undefined;
+  const grant = await twoCallers(setting);
+  const words = [sharedPrefix(grant.holder), from.name];
+  await insist(scene, to, ['kv share', '-allow-empty', ...words]);
+  return { ...grant, withdraw: () => insist(scene, to, ['kv unshare', ...words]) };
 }
 
 interface Token {

@@ -3,7 +3,9 @@
  * place, and nobody else loses anything. `README.md` says how to play one case.
  */
 
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
+import type { RIGHTS } from '../../../src/model/rights.ts';
+import type { WithdrawalKind } from '../../../src/model/withdrawals/withdrawal.ts';
 import { seeds } from '../../support/seeds.ts';
 import { bundleWorker, Player } from '../everything/simulated/player.ts';
 import { CASES, type Case } from './play.ts';
@@ -11,6 +13,11 @@ import { POSITIONS } from './setting.ts';
 
 /** One case for each path by which a withdrawal travels. All cases together take half a minute. */
 const FEW: readonly Case[] = ['intention-deny', 'expel-caller', 'place-remove'];
+
+// A new kind of entry in the ledger does not compile until a right, and so a case, stands behind it.
+expectTypeOf<
+  (typeof RIGHTS)[keyof typeof RIGHTS]['entries'][number]
+>().toEqualTypeOf<WithdrawalKind>();
 
 let player: Player;
 
