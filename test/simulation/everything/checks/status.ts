@@ -7,8 +7,8 @@ import type { Node } from '../node.ts';
 import { nodeAt, run } from '../operator.ts';
 import { isAbout, type Scene } from '../scene.ts';
 
-/** A datacenter may have one server, one gateway and no keeper on purpose. */
-const INTENDED = /^(spare\.(server|gateway)|backup\.no-copy)$/;
+/** A datacenter may have one server, one gateway, one host of a service and no keeper on purpose. */
+const INTENDED = /^(spare\.(server|gateway|service)|backup\.no-copy)$/;
 
 /** A problem, and the node whose status has shown it. */
 export type Shown = Pick<Problem, 'Key' | 'Kind' | 'Site' | 'Cause' | 'Remedy' | 'RemedyParts'> & {
