@@ -141,7 +141,10 @@ async function forcedMove(
     for (const name of left) await simulation.settle(services.call(name, left));
   }
   expect(services.refused).toEqual([]);
-  expect(await objectsOf(scene, to)).toEqual(before.get(to));
+  // It has all that it had, less the deleted tokens of which another secondary has told it.
+  const taken = await objectsOf(scene, to);
+  const isThere = (one: string) => taken.includes(one) || !writers.deleted.has(one);
+  expect(taken).toEqual(before.get(to)?.filter(isThere));
 
   simulation.network.heal();
   await sites[lost].start();
@@ -171,9 +174,11 @@ async function followsOrAsks(
     return status.Primary === to && (status.Joined || status.Losses.length > 0);
   });
   const lacks = own.some((one) => !theirs.includes(one) && writers.kept.has(one));
-  const revives = theirs.some(
+  const deleted = theirs.filter(
     (one) => one.startsWith('token') && !own.includes(one) && writers.deleted.has(one),
   );
+  const revives =
+    status.Joined && (await objectsOf(scene, to)).some((one) => deleted.includes(one));
   if (lacks || revives) expect(status.Joined, `${name} has more than ${to}`).toBe(false);
   if (String(own) === String(theirs)) expect(status.Joined, `${name} has the same`).toBe(true);
   if (status.Joined) return;
