@@ -30,6 +30,7 @@ const MACHINE_OF: Readonly<Record<string, string>> = {
   'ca-record': 'record-owner',
   'share-record': 'record-owner',
   'expulsions-exchange': 'record-exchange',
+  'ledger-exchange': 'record-exchange',
   'lineage-watch': 'periodic-duty',
   'secrets-exchange': 'record-exchange',
   'gossip.lan': 'gossip-pool',

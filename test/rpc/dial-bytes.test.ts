@@ -70,7 +70,7 @@ describe('the first bytes of a classic dial', () => {
   });
 
   it('are as recorded for a snapshot request', async () => {
-    const request = { Datacenter: 'dc1', Token: 'tok', AllowStale: true, Op: 0 };
+    const request = SnapshotRequest.of({ Datacenter: 'dc1', Token: 'tok', AllowStale: true });
     const bytes = await firstBytes({}, 'snapshot', encode(SnapshotRequest, request), 40);
     expect(bytes.toString('hex')).toBe(prefix('snapshot'));
   });

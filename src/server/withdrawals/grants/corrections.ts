@@ -80,7 +80,7 @@ export function toUnixMs({ unixSeconds }: GoTime): number {
 }
 
 /** When the data of this state were begun; 0 without ACLs. No restore changes that time. */
-export function readFoundingMs(reader: StoreReader): number {
+function readFoundingMs(reader: StoreReader): number {
   const anonymous = tokenByAccessor(reader, ANONYMOUS_ACCESSOR).result;
   return anonymous === null ? 0 : toUnixMs(anonymous.CreateTime);
 }
