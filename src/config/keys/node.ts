@@ -40,7 +40,7 @@ export const NODE_KEYS = {
   primary_datacenter: text(
     '',
     atStart(
-      SERVER,
+      'actors/assembly/caller-parts.ts',
       'datacenter whose ACLs, config entries and mesh CA the others replicate; by default the local one',
     ),
   ),

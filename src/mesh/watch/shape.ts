@@ -20,7 +20,7 @@ export function apartFrom(deps: WatchDeps): Follow<readonly ApartRule[]> {
     let latest: readonly ApartRule[] | undefined;
     const report = (): void => {
       const rules = byShape && [...byShape, ...removed];
-      if (rules === undefined || sameValue(latest, rules)) return;
+      if (rules === undefined || (latest !== undefined && sameValue(latest, rules))) return;
       latest = rules;
       changed(rules);
     };
