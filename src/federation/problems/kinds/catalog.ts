@@ -244,6 +244,23 @@ export const CATALOG_PROBLEMS = {
         'not loaded': advice`The log of that start names its files. Delete them if they are not needed, or give the agent a larger heap (NODE_OPTIONS=--max-old-space-size=<MiB>), and restart it.`,
       })[why],
   }),
+  'spare.service': problem({
+    health: 'warning',
+    subject: 'service',
+    means:
+      'in a datacenter of `start` with three servers or more, only one host exposes a service that is exported, or that runs on another machine',
+    traits: ['standing', 'of-workloads'],
+    fields: { datacenter: 'name', service: 'service', node: 'node', isForwarded: 'flag' },
+    event: ['service'],
+    heeds: 'nothing',
+    follows: [{ of: 'node-out', when: onSameNode }],
+    cause: ({ datacenter, service, node }) =>
+      `The callers of ${service} lose it if ${node} fails: no other host of ${datacenter} exposes it.`,
+    remedy: ({ isForwarded }) =>
+      isForwarded
+        ? advice`Expose it in the same way on a second host that reaches its address.`
+        : advice`Run and expose it on a second host too. If it can run only once, accept this warning.`,
+  }),
   'service.maintenance': problem({
     ...OF_SERVICE,
     means: '`mobius maint` has taken an instance out of use',

@@ -383,23 +383,6 @@ export const SERVER_PROBLEMS = {
     },
     underStart: (start) => advice`Give a second server a gateway. ${start.addGateway()}`,
   }),
-  'spare.service': problem({
-    health: 'warning',
-    subject: 'service',
-    means:
-      'in a datacenter of `start` with three servers or more, only one host exposes a service that is exported, or that runs on another machine',
-    traits: ['standing', 'of-workloads'],
-    fields: { datacenter: 'name', service: 'service', node: 'node', isForwarded: 'flag' },
-    event: ['service'],
-    heeds: 'nothing',
-    follows: [{ of: 'node-out', when: onSameNode }],
-    cause: ({ datacenter, service, node }) =>
-      `The callers of ${service} lose it if ${node} fails: no other host of ${datacenter} exposes it.`,
-    remedy: ({ isForwarded }) =>
-      isForwarded
-        ? advice`Expose it in the same way on a second host that reaches its address.`
-        : advice`Run and expose it on a second host too. If it can run only once, accept this warning.`,
-  }),
   'disk.low': problem({
     ...OF_SERVER,
     means:
