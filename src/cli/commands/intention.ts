@@ -109,7 +109,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
     {
       path: ['intention', 'delete'],
       does: 'removes',
-      withdraws: () => true,
+      withdraws: ({ rest }) => rest.length > 0,
       undo: UNDO_BY_HISTORY,
       synopsis: 'Deletes an intention',
       explanation: `
