@@ -19,7 +19,9 @@ import { openStandardStream } from './world/node/standard-stream.ts';
 /** A short command waits for its reader, such as a pager. One that opens a log replaces this. */
 let end: ProcessEnd = {
   now: (code) => process.exit(code),
-  afterOutput: (code) => void process.stdout.write('', () => process.exit(code)),
+  // The event of a failed write comes after its callback, and may change the exit code.
+  afterOutput: (code) =>
+    void process.stdout.write('', () => setImmediate(() => process.exit(code))),
 };
 
 let findOutputFailure = writeFilesWhole(process.stdout);

@@ -6,7 +6,11 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
 import { sameValue } from '../../src/base/same-value.ts';
 import { changePorts } from '../../src/mesh/own/keep-ports.ts';
-import { planPortChanges } from '../../src/mesh/own/port-changes.ts';
+import {
+  emptyFileReason,
+  keptByEmptyFile,
+  planPortChanges,
+} from '../../src/mesh/own/port-changes.ts';
 import { registeredSidecars } from '../../src/mesh/own/registrations.ts';
 import type { UnmetPort } from '../../src/model/federation/overview.ts';
 import type { DeclaredPorts, FollowedList } from '../../src/model/fleet/declared-ports.ts';
@@ -54,6 +58,8 @@ export function declaredPortsSpec(
       confirmReload: (_, message) =>
         applyReloaded(message, ({ definitions }) => {
           declared = definitions.ports;
+          if (keptByEmptyFile(declared, registeredSidecars(base.views.local)).length === 0) return;
+          throw new Error(`the ports stay open, because ${emptyFileReason(declared)}`);
         }),
       report: (_, { unmet: items }) => {
         if (sameValue(items, reported)) return;

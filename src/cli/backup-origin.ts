@@ -9,7 +9,7 @@ import { timeText } from '../federation/links/faults.ts';
 import type { FoundBackup, Opener } from '../server/restoring/finding/found.ts';
 import type { Disk } from '../world/world.ts';
 import { CommandError } from './command.ts';
-import { DEFAULT_KEY_FILE, type RecoveryKeys, readRecoveryKeys } from './recovery-key.ts';
+import { DEFAULT_KEY_FILE, type RecoveryKeys, readOpeningKeys } from './recovery-key.ts';
 
 export const TRUST_FLAGS: readonly FlagSpec[] = [
   {
@@ -37,7 +37,7 @@ export function signerFlag(flags: Flags): string | undefined {
 }
 
 export async function openerOf(disk: Disk, flags: Flags): Promise<Opener & RecoveryKeys> {
-  const keys = await readRecoveryKeys(disk, flags.string('recovery-key') ?? DEFAULT_KEY_FILE);
+  const keys = await readOpeningKeys(disk, flags.string('recovery-key') ?? DEFAULT_KEY_FILE);
   return { ...keys, signer: signerFlag(flags), allowsUnsigned: flags.bool('unsigned') };
 }
 

@@ -4,7 +4,7 @@ import type { Flags } from '../config/flag-syntax.ts';
 import { withBackups } from '../federation/backups/settings.ts';
 import { createCommandLogin, withProxy } from '../federation/paths/far-dial.ts';
 import type { FoundBackup } from '../server/restoring/finding/found.ts';
-import { findBackup } from '../server/restoring/finding/sources.ts';
+import { findBackup, listBackups } from '../server/restoring/finding/sources.ts';
 import type { World } from '../world/world.ts';
 import { openerOf, refuseUnlessSigned } from './backup-origin.ts';
 import { CommandError } from './command.ts';
@@ -24,21 +24,37 @@ export async function backupAt(
   source: string,
   { reach, invited }: Fetching = { reach: 'by proxy', invited: [] },
 ): Promise<FoundBackup> {
-  const isDirect = reach === 'directly' || /^s3:/i.test(source);
-  const found = await findBackup(
-    isDirect ? world : withProxy(world, createCommandLogin()),
-    source,
-    {
-      datacenter: flags.string('datacenter')?.toLowerCase(),
-      expectsEncrypted: flags.has('recovery-key'),
-      isArgument: flags.rest.includes(source),
-      invited,
-      s3: () => s3SettingsOf(world, flags),
-      keys: () => openerOf(world.disk, flags),
-    },
-  );
+  const dialing = dialingWorld(world, source, reach);
+  const found = await findBackup(dialing, source, optionsOf(world, flags, source, invited));
   refuseUnlessSigned(found, flags);
   return found;
+}
+
+/** All backups of the datacenter that the flags name. */
+export function listBackupsAt(
+  world: World,
+  flags: Flags,
+  source: string,
+  invited: readonly string[],
+) {
+  const dialing = dialingWorld(world, source, 'by proxy');
+  return listBackups(dialing, source, optionsOf(world, flags, source, invited));
+}
+
+function dialingWorld(world: World, source: string, reach: Fetching['reach']): World {
+  const isDirect = reach === 'directly' || /^s3:/i.test(source);
+  return isDirect ? world : withProxy(world, createCommandLogin());
+}
+
+function optionsOf(world: World, flags: Flags, source: string, invited: readonly string[]) {
+  return {
+    datacenter: flags.string('datacenter')?.toLowerCase(),
+    expectsEncrypted: flags.has('recovery-key'),
+    isArgument: flags.rest.includes(source),
+    invited,
+    s3: () => s3SettingsOf(world, flags),
+    keys: () => openerOf(world.disk, flags),
+  };
 }
 
 async function s3SettingsOf(world: World, flags: Flags) {

@@ -13,7 +13,7 @@ interface Entry {
   readonly Sources?: readonly { readonly Name: string; readonly Peer?: string }[];
 }
 
-interface Exports {
+export interface Exports {
   readonly Services?: readonly {
     readonly Name: string;
     readonly Consumers?: readonly { readonly Peer?: string }[];

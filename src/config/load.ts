@@ -139,7 +139,14 @@ export async function loadPlan(
   issues.push(...read.issues, ...checkCertificates(built.plan, tls, world.clock.now()));
   if (failureOf(issues) !== undefined) return refused(issues, given);
   const warnings = warningTexts(issues);
-  return { ok: true, plan: built.plan, tls, settings, given, warnings };
+  const plan = withEmptyFile(built.plan, sources.emptyFiles[0]);
+  return { ok: true, plan, tls, settings, given, warnings };
+}
+
+function withEmptyFile(plan: AgentPlan, emptyFile: string | undefined): AgentPlan {
+  if (emptyFile === undefined) return plan;
+  const ports = { ...plan.definitions.ports, emptyFile };
+  return { ...plan, definitions: { ...plan.definitions, ports } };
 }
 
 /** Rejects a `data_dir` that is a file. Otherwise the error would appear only during the start. */

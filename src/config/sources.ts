@@ -16,6 +16,8 @@ const FILES_MAX = 10_000;
 
 export interface ReadSources {
   readonly fragments: readonly NamedFragment[];
+  /** The files that hold nothing, not even a comment. */
+  readonly emptyFiles: readonly string[];
   readonly issues: readonly ConfigIssue[];
 }
 
@@ -30,6 +32,7 @@ export async function readSources(
 ): Promise<ReadSources> {
   const fragments: NamedFragment[] = [];
   const issues: ConfigIssue[] = [];
+  const emptyFiles: string[] = [];
   for (const path of paths) {
     const names = await filesAt(disk, path);
     if (typeof names === 'string') {
@@ -48,9 +51,10 @@ export async function readSources(
       if (read === undefined) continue;
       fragments.push({ source: name, fragment: read.fragment });
       issues.push(...read.issues);
+      if (read.isEmpty) emptyFiles.push(name);
     }
   }
-  return { fragments, issues };
+  return { fragments, emptyFiles, issues };
 }
 
 /** Parses and checks one text; `name` is used in the issues. */
@@ -95,11 +99,12 @@ async function readOne(
   disk: Disk,
   path: string,
   format: ConfigFormat | undefined,
-): Promise<ReturnType<typeof parseSource> | undefined> {
+): Promise<(ReturnType<typeof parseSource> & { readonly isEmpty?: boolean }) | undefined> {
   try {
     const read = textOfFile(await disk.readFile(path));
-    if (read.ok) return parseSource(path, read.text, format ?? formatOfText(read.text));
-    return malformed(path, `At ${read.line}:${read.column}: illegal UTF-8 encoding`);
+    if (!read.ok) return malformed(path, `At ${read.line}:${read.column}: illegal UTF-8 encoding`);
+    const parsed = parseSource(path, read.text, format ?? formatOfText(read.text));
+    return { ...parsed, isEmpty: read.text.trim() === '' };
   } catch (error) {
     if (codeOf(error) === 'EISDIR') return undefined;
     const text = `config: ReadFile failed on ${path}: ${fileErrorText('open', path, error)}`;

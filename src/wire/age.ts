@@ -13,6 +13,8 @@ const HEADER_END = '\n--- ';
 /** Of the 32 bytes of a marked identity, these are random; the rest is their hash. */
 export const MARKED_RANDOM_BYTES = 24;
 const IDENTITY_PREFIX = 'age-secret-key-';
+/** Begins an identity of our own form, which opens one file: the hash of its header, and its file key. */
+export const FILE_IDENTITY_PREFIX = 'MOBIUS-FILE-KEY-';
 
 /** The bytes are not a whole age file. */
 export class AgeDamage extends Error {
@@ -114,12 +116,50 @@ export async function headerOf(beginning: Uint8Array, identities: readonly strin
       return null;
     },
   });
-  for (const identity of identities) decrypter.addIdentity(identity);
+  for (const identity of identities) decrypter.addIdentity(unwrapperOf(identity));
   const opens = await decrypter.decryptHeader(bytes).then(
     () => true,
     (cause: unknown) => (isOtherKey(cause) ? false : Promise.reject(damage(cause))),
   );
   return { stanzas, opens };
+}
+
+type Header = readonly { readonly args: string[]; readonly body: Uint8Array }[];
+
+/** An identity that opens this file and no other, and tells nothing about `identities`. Throws if none of them fits. */
+export async function fileIdentityOf(beginning: Uint8Array, identities: readonly string[]) {
+  const decrypter = new (await library()).Decrypter();
+  let hash = '';
+  decrypter.addIdentity({
+    unwrapFileKey(header: Header) {
+      hash = hashOfHeader(header);
+      return null;
+    },
+  });
+  for (const identity of identities) decrypter.addIdentity(identity);
+  const fileKey = await decrypter.decryptHeader(
+    Buffer.from(beginning.subarray(0, HEADER_BYTES_MAX)),
+  );
+  return `${FILE_IDENTITY_PREFIX}${hash}-${Buffer.from(fileKey).toString('hex')}`.toUpperCase();
+}
+
+function hashOfHeader(header: Header): string {
+  const stanzas = header.map(({ args, body }) => [args, Buffer.from(body).toString('base64')]);
+  return createHash('sha256')
+    .update(JSON.stringify(stanzas))
+    .digest('hex')
+    .slice(0, 32)
+    .toUpperCase();
+}
+
+/** The library takes the first file key that it is offered, so each is offered only for its own header. */
+function unwrapperOf(identity: string) {
+  if (!identity.startsWith(FILE_IDENTITY_PREFIX)) return identity;
+  const [hash, fileKey = ''] = identity.slice(FILE_IDENTITY_PREFIX.length).split('-');
+  return {
+    unwrapFileKey: (header: Header) =>
+      hashOfHeader(header) === hash ? Buffer.from(fileKey, 'hex') : null,
+  };
 }
 
 /**
@@ -128,7 +168,7 @@ export async function headerOf(beginning: Uint8Array, identities: readonly strin
  */
 export async function* decrypted(sealed: Chunks, identities: readonly string[]): Chunks {
   const decrypter = new (await library()).Decrypter();
-  for (const identity of identities) decrypter.addIdentity(identity);
+  for (const identity of identities) decrypter.addIdentity(unwrapperOf(identity));
   const failures: unknown[] = [];
   async function* watched(): Chunks {
     try {

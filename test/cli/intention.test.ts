@@ -96,7 +96,7 @@ it('adds a source to a config entry that has the intentions of the destination',
   const body = JSON.stringify({ Kind: 'service-intentions', Name: 'stock', Sources });
   await fetch(`${server.target.baseUrl}/v1/config`, { method: 'PUT', body });
   expect((await run('intention create -meta=a=b web stock')).stderr).toContain('Meta');
-  expect(await run('intention create -deny web stock')).toMatchObject({
+  expect(await run('intention create -deny -ahead web stock')).toMatchObject({
     exit: 0,
     stdout: 'Created: web => stock (deny)\n',
   });
@@ -148,7 +148,13 @@ it('a name with a dot is denied if it is meant', async () => {
   const body = JSON.stringify({ Node: 'n', Address: '127.0.0.1', Service: { Service: 'own.dc1' } });
   await fetch(`${server.target.baseUrl}/v1/catalog/register`, { method: 'PUT', body });
   for (const name of ['own.dc1', 'default/later.dc1', 'stock.eu']) {
-    expect(asRecorded(await run(`intention create -deny web ${name}`))).toMatchObject({
+    expect(
+      asRecorded(
+        await run(
+          `intention create -deny ${name === 'stock.eu' ? '-ahead ' : ''}default/web ${name}`,
+        ),
+      ),
+    ).toMatchObject({
       exit: 0,
       stderr: '',
     });
@@ -175,8 +181,8 @@ it.each([
 it('an odd name is denied if a service has it, or if the user insists', async () => {
   const body = JSON.stringify({ Node: 'n', Address: '127.0.0.1', Service: { Service: 'own:80' } });
   await fetch(`${server.target.baseUrl}/v1/catalog/register`, { method: 'PUT', body });
-  for (const name of ['own:80', 'default/a,b', 'peer:shop/a,b', 'Later']) {
-    expect(await run(`intention create -deny ${name} ledger`)).toMatchObject({ exit: 0 });
+  for (const name of ['own:80', 'default/a,b', 'peer:shop/a,b', '-ahead Later']) {
+    expect(await run(`intention create -deny ${name} default/ledger`)).toMatchObject({ exit: 0 });
   }
 });
 
@@ -191,9 +197,11 @@ it('a denial names the allowed caller that it resembles, and no other', async ()
   await run('intention create till@shop safe');
   const warning = 'Warning: till@shop is another caller than';
   for (const typed of ['till', 'shop', 'Till@shop']) {
-    expect((await run(`intention create -deny ${typed} safe`)).stderr).toContain(warning);
+    expect((await run(`intention create -deny -ahead ${typed} safe`)).stderr).toContain(warning);
   }
   for (const typed of ['web', 'till@plant', '-replace till@shop', 'TILL']) {
-    expect((await run(`intention create -deny ${typed} safe`)).stderr).not.toContain(warning);
+    expect((await run(`intention create -deny -ahead ${typed} safe`)).stderr).not.toContain(
+      warning,
+    );
   }
 });

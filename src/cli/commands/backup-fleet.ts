@@ -1,6 +1,6 @@
 /** The commands for the backups that a fleet's file asks for: `backup new-key` and `backup how-to-restore`. */
 
-import { blank, commandLine, inSentence, mobius } from '../../base/shell/command.ts';
+import { type Blank, blank, commandLine, inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { KEPT } from '../../federation/backups/settings.ts';
@@ -15,8 +15,14 @@ import { said } from '../changes.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { readKeys } from '../fleet/live.ts';
 import { formatted, jsonForm } from '../json-output.ts';
-import { createRecoveryKey, DEFAULT_KEY_FILE, readRecoveryKeys } from '../recovery-key.ts';
+import {
+  createRecoveryKey,
+  DEFAULT_KEY_FILE,
+  readRecoveryKeys,
+  refuseInDataDirectory,
+} from '../recovery-key.ts';
 import { backupStatus, reportedBackups } from '../stored-backups.ts';
+import { siteKeyCommand } from './backup-site-key.ts';
 
 const NEW_KEY = jsonForm('One object.', {
   File: 'The file with the secret key.',
@@ -30,6 +36,8 @@ const HOW_TO_RESTORE = jsonForm('One object.', {
   AfterFailure: 'The command for the spare host. It is null if the site was removed.',
   AfterTheft:
     'The commands after a theft: first those for the hub, and last that for the spare host.',
+  SiteKey:
+    "For a site of a group: the commands that make its key on the computer with the group's key, as AfterFailure and AfterTheft. Else null.",
 });
 
 export function fleetBackupCommands(world: World): readonly Command[] {
@@ -77,6 +85,7 @@ nothing.`,
       json: HOW_TO_RESTORE,
       run: withAgentApi(world.disk, showRestore),
     },
+    siteKeyCommand(world),
   ];
 }
 
@@ -84,6 +93,7 @@ async function makeKey({ disk, random }: World, flags: Flags, terminal: Terminal
   const File = flags.string('recovery-key') ?? DEFAULT_KEY_FILE;
   const isNew = !/^AGE-SECRET-KEY-/i.test(File) && !(await disk.exists(File));
   if (isNew) {
+    await refuseInDataDirectory(disk, File);
     const identity = await markedIdentity(random.bytes(MARKED_RANDOM_BYTES));
     await createRecoveryKey(disk, File, identity, `# public key: ${await recipientOf(identity)}\n`);
   }
@@ -154,14 +164,30 @@ async function showRestore(api: AgentApi, flags: Flags, terminal: Terminal): Pro
       printable(`${site} is a datacenter, and no untrusted site. ${repeat} prints its restore.`),
     );
   }
-  const keyFile = flags.string('recovery-key') ?? DEFAULT_KEY_FILE;
+  const givenKey = flags.string('recovery-key') ?? DEFAULT_KEY_FILE;
+  const isOfGroup = Recipients.length > 0;
+  const keyFile = !isOfGroup ? givenKey : `${site}${givenKey === `${site}.key` ? '-only' : ''}.key`;
+  const source = HubAddresses?.[0] ? `${hub}@${HubAddresses[0]}` : blank(`${hub}@HOST:8443`);
+  const { signer } = newest;
   const restore = {
-    restore: HubAddresses?.[0] ? `${hub}@${HubAddresses[0]}` : blank(`${hub}@HOST:8443`),
+    restore: source,
     'recovery-key': keyFile,
-    signer: newest.signer,
+    signer,
     'config-file': blank('FILE'),
     address: blank('IP'),
   };
+  const deriving = (join?: Blank) =>
+    commandLine(
+      mobius(
+        'backup site-key',
+        { 'recovery-key': givenKey, datacenter: site, signer, join },
+        source,
+        keyFile,
+      ),
+    );
+  const SiteKey = isOfGroup
+    ? { AfterFailure: isMember ? deriving() : null, AfterTheft: deriving(blank('@INVITATION')) }
+    : null;
   const AfterFailure = isMember
     ? commandLine(mobius('start', { ...restore, datacenter: site, 'dial-out': true }))
     : null;
@@ -170,28 +196,35 @@ async function showRestore(api: AgentApi, flags: Flags, terminal: Terminal): Pro
     mobius('federation invite', { untrusted: true }, site),
     mobius('start', { join: blank('@INVITATION'), ...restore }),
   ].map((command) => commandLine(command));
+  const atDesk = `on the computer that has ${givenKey}`;
   const lines = [
     `The newest backup of ${site} is ${newest.Name}, which arrived at ${timeText(newest.kept?.ReceivedMs ?? newest.atMs)}.`,
-    `The spare host needs ${keyFile}${Recipients.length > 0 ? `, the secret half of ${Recipients.join(' or ')}` : ''}, and the -config-file of ${site}, which no backup contains.`,
+    `The spare host needs ${keyFile}, and the -config-file of ${site}, which no backup contains.`,
+    isOfGroup && `Keep ${givenKey}, the secret half of ${Recipients.join(' or ')}, away from it.`,
     ...(AfterFailure === null
       ? []
       : [
-          'If the computer has failed, and nobody else has its disk, run on the spare host:',
+          `If the computer has failed, and nobody else has its disk, run ${SiteKey ? atDesk : 'on the spare host'}:`,
+          ...(SiteKey ? [`  ${SiteKey.AfterFailure}`, 'Then run on the spare host:'] : []),
           `  ${AfterFailure}`,
         ]),
     isMember ? 'If it may be stolen, run here:' : `${site} is no member now, so run here:`,
     ...AfterTheft.slice(0, -1).map((line) => `  ${line}`),
+    ...(SiteKey
+      ? [`Then run ${atDesk}, with that invitation in a file:`, `  ${SiteKey.AfterTheft}`]
+      : []),
     'Then run on the spare host, with that invitation in a file:',
     `  ${AfterTheft.at(-1)}`,
     'A thief can send backups until the site is removed. To take an earlier one, add /NAME to -restore.',
-    `Afterwards, delete ${keyFile} from the spare host${Recipients.length > 0 ? ': it opens the backups of the whole group' : ''}.`,
-  ];
+    !isOfGroup && `Afterwards, delete ${keyFile} from the spare host.`,
+  ].filter((line) => line !== false);
   const result = {
     Backup: newest.Name,
-    Signer: newest.signer,
+    Signer: signer,
     Recipients,
     AfterFailure,
     AfterTheft,
+    SiteKey,
   };
   terminal.out(`${formatted(flags, HOW_TO_RESTORE, result, lines.map(printable).join('\n'))}\n`);
   return 0;

@@ -10,7 +10,13 @@ import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { World } from '../../world/world.ts';
 import { type AgentApi, attempt } from '../agent-api.ts';
 import { CommandError, type Terminal, UsageError } from '../command.ts';
-import { createRecoveryKey, DEFAULT_KEY_FILE, readRecoveryKeys } from '../recovery-key.ts';
+import { agrees } from '../effect/question.ts';
+import {
+  createRecoveryKey,
+  DEFAULT_KEY_FILE,
+  readRecoveryKeys,
+  refuseInDataDirectory,
+} from '../recovery-key.ts';
 import { backupStatus } from '../stored-backups.ts';
 
 const NOT_FOUND = 404;
@@ -70,11 +76,18 @@ async function withNewKey<T>(
       `Nothing was changed: ${printable(Datacenter)} has a recovery key, and ${path} does not exist. To keep that key, name its file, or run "mobius backup to" without -recovery-key. To replace it with a new one, add -replace-key.`,
     );
   }
+  await refuseInDataDirectory(world.disk, path);
   const marked = await markedIdentity(world.random.bytes(MARKED_RANDOM_BYTES));
   const isProving = await giveProofKeys(api, [marked]);
   const identity = isProving ? marked : await newIdentity();
   // The file is durable before any backup depends on it.
   await createRecoveryKey(world.disk, path, identity);
+  const question = `Wrote ${path}. No copy can be restored without it. Have you moved it off this host?`;
+  if (terminal.ask !== undefined && !flags.bool('yes') && !(await agrees(terminal, question))) {
+    throw new CommandError(
+      `No backup uses ${path} yet. Copy it to a safe place, run this again, and then delete it here.`,
+    );
+  }
   // The former key was moved off this host, perhaps to where this one will go under the same name.
   const replaces = `It replaces the recovery key of ${printable(Datacenter)}. Do not overwrite that one: earlier copies need it.\n`;
   const wrote = `Wrote ${path}. Move it off this host: no copy can be restored without it.\n${RecoveryKeys > 0 ? replaces : ''}`;

@@ -22,6 +22,7 @@ import { TRUST_FLAGS } from '../backup-origin.ts';
 import { CHANGED, removeUnless } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
+import { DO_NOT_ASK } from '../effect/question.ts';
 import { jsonForm, printJson, proseTerminal, wantsJson } from '../json-output.ts';
 import { DEFAULT_KEY_FILE } from '../recovery-key.ts';
 import { byteSize } from '../snapshot-file.ts';
@@ -74,6 +75,7 @@ const KEY_FLAGS: readonly FlagSpec[] = [
     kind: 'list',
     help: 'Public key of age, in place of -recovery-key. May be repeated.',
   },
+  DO_NOT_ASK,
 ];
 
 interface Session {

@@ -1,17 +1,10 @@
 /** `intention …`: which service may connect to which, with Consul's texts. */
 
-import { fileErrorText } from '../../base/errors/file.ts';
 import { textOf } from '../../base/errors/text.ts';
-import { counted } from '../../base/text/counted.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import { ABSENT } from '../../model/absence.ts';
 import { intentionsOf } from '../../model/federation/declared-calls.ts';
-import {
-  callerOf,
-  callerText,
-  consulCallerText,
-  parseCaller,
-} from '../../model/intention/caller.ts';
+import { callerOf, callerText, parseCaller } from '../../model/intention/caller.ts';
 import type { Disk } from '../../world/world.ts';
 import { watchAccess } from '../access-effect.ts';
 import {
@@ -19,7 +12,6 @@ import {
   type AgentApi,
   attempt,
   DATACENTER_FLAGS,
-  unlessMissing,
   withAgentApi,
 } from '../agent-api.ts';
 import {
@@ -32,20 +24,21 @@ import {
   tableOf,
 } from '../all-datacenters.ts';
 import { cutOffWarnings } from '../call-problems.ts';
-import { CHANGED, difference, removeUnless, together } from '../changes.ts';
+import { removeUnless } from '../changes.ts';
 import { columns } from '../columns.ts';
 import { type Change, type Command, CommandError, type Terminal, UsageError } from '../command.ts';
 import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { INTENTION_FIELDS, type Intention } from '../intention-fields.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { lookalikeWarnings, mistakeIn } from '../misspelled-services.ts';
+import { mistakeIn } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
+import { intentionCreateCommand } from './intention-create.ts';
+import { describeIntention, findIntention, sentSource, sidesOf } from './intention-names.ts';
 
 /** Exit code if the check itself failed, since 1 means `Denied`. */
 const NO_ANSWER = 2;
-const DEFAULT_NAMESPACE = 'default';
 
 const ONE = jsonForm('The intention.', INTENTION_FIELDS);
 const LIST = jsonForm('A list of the intentions, the highest precedence first.', INTENTION_FIELDS);
@@ -55,7 +48,7 @@ export function intentionCommands(disk: Disk): readonly Command[] {
   const flags = [...AGENT_FLAGS, ...DATACENTER_FLAGS];
   const listing = [...AGENT_FLAGS, ...ALL_DATACENTERS_FLAGS];
   return [
-    createCommand(disk),
+    intentionCreateCommand(disk),
     {
       path: ['intention', 'check'],
       does: 'reads',
@@ -123,196 +116,6 @@ Name a caller in an untrusted site or a peer as CALLER@PEER.`,
   ];
 }
 
-function createCommand(disk: Disk): Command {
-  return {
-    path: ['intention', 'create'],
-    does: 'sets',
-    withdraws: (given) => given.bool('deny') || given.bool('replace'),
-    undo: UNDO_BY_HISTORY,
-    everyday: { typed: 'FROM TO', to: 'Allow or deny the calls of one service to another' },
-    synonyms: ['allow', 'deny', 'block', 'grant'],
-    twin: { name: 'permit', which: 'lets a client agent use the name of a service' },
-    synopsis: 'Allows or denies connections from one service to another',
-    explanation: `
-SOURCE and DESTINATION are names of services, or * for all. An exact name has
-precedence over *. Name a caller in an untrusted site or a peer as
-CALLER@PEER, and all of them as '*@PEER': a plain * covers none of those. For
-the destination db, the token needs this rule, which a service identity lacks:
-
-    service "db" { policy = "read" intentions = "write" }
-
-To change an existing intention, add -replace. "mobius intention delete"
-removes one, and leaves the decision to one with * or to the default.`,
-    examples: ['web db', "-deny '*' db", '-replace -deny web db', '-deny till@shop db'],
-    parameters: 'SOURCE DESTINATION | -file FILE...',
-    argumentKind: 'pair',
-    flags: [
-      ...AGENT_FLAGS,
-      ...DATACENTER_FLAGS,
-      { name: 'allow', kind: 'bool', help: 'Allow the connections (default).' },
-      { name: 'deny', kind: 'bool', help: 'Deny the connections.' },
-      { name: 'file', kind: 'bool', help: 'Read intentions as JSON from files; - is the input.' },
-      { name: 'replace', kind: 'bool', help: 'Replace the intention of these services.' },
-      {
-        name: 'meta',
-        kind: 'list',
-        help: 'Metadata of the intention, as key=value; may be repeated.',
-      },
-    ],
-    run: withAgentApi(disk, async (api, flags, terminal) => {
-      if (flags.bool('allow') && flags.bool('deny')) {
-        throw new CommandError('Only one of -allow or -deny may be specified.');
-      }
-      if (!flags.bool('file') && flags.rest.length !== 2) {
-        throw new UsageError('Error: Must specify two arguments: source and destination');
-      }
-      const intentions = await attempt('Error', () => wanted(flags, terminal, disk));
-      const mistake = flags.bool('file') ? '' : await mistakeIn(api, flags.rest);
-      // A useless permission shows at the first call. A useless denial would never show.
-      if (mistake !== '' && flags.bool('deny')) throw new CommandError(mistake);
-      if (mistake !== '') terminal.err(`${mistake}\n`);
-      const changes: [string, Change][] = [];
-      for (const intention of intentions) {
-        const describeEffect = await watchAccess(api, intentionsOf(intention.DestinationName));
-        const replaced = flags.bool('replace') ? await replace(api, intention) : undefined;
-        changes.push([sidesOf(intention).join(' => '), replaced ?? CHANGED]);
-        if (replaced === undefined) {
-          const text = described(intention);
-          await attempt(`Error creating intention ${JSON.stringify(text)}`, () =>
-            create(api, intention),
-          );
-          terminal.out(`Created: ${text}\n`);
-        }
-        terminal.err(await describeEffect());
-        terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
-        if (intention.Action !== 'deny') continue;
-        const { DestinationName: to } = intention;
-        if (!replaced) terminal.err(await lookalikeWarnings(api, callerOf(intention), to));
-        terminal.err(await cutOffWarnings(api, intentionsOf(to)));
-      }
-      return together(changes);
-    }),
-  };
-}
-
-/**
- * An intention gets an ID where it can. Once `expose`, the web page or `config write` has written
- * those of its destination, it can only be added by its names, as that of a caller in a peer always is.
- */
-async function create(api: AgentApi, intention: Intention): Promise<void> {
-  try {
-    if (!intention.SourcePeer) {
-      await api.send('POST /v1/connect/intentions', {}, JSON.stringify(intention));
-      return;
-    }
-  } catch (cause) {
-    if (!textOf(cause).includes('use legacy intention API')) throw cause;
-  }
-  const [source, destination] = sidesOf(intention);
-  if ((await found(api, { source, destination })) !== undefined) {
-    throw new Error('these services have an intention already; add -replace');
-  }
-  await writeByNames(api, intention);
-}
-
-function writeByNames(api: AgentApi, intention: Intention): Promise<unknown> {
-  const [source, destination] = sidesOf(intention);
-  const { SourcePeer: _, ...body } = intention;
-  const names = { source: sentSource(source), destination };
-  return api.send('PUT /v1/connect/intentions/exact', names, JSON.stringify(body));
-}
-
-/** An agent of Consul would take `till@shop` for a local service, and refuses this form. */
-function sentSource(source: string): string {
-  const caller = parseCaller(source);
-  return caller.Peer === '' ? source : consulCallerText(caller);
-}
-
-/** The intentions given by arguments or files. */
-async function wanted(flags: Flags, terminal: Terminal, disk: Disk): Promise<readonly Intention[]> {
-  if (flags.bool('file')) {
-    return Promise.all(flags.rest.map((path) => intentionIn(path, terminal, disk)));
-  }
-  const [source = '', destination = ''] = flags.rest;
-  const meta = flags.list('meta').map((pair) => {
-    const at = pair.indexOf('=');
-    return at < 0 ? [pair, ''] : [pair.slice(0, at), pair.slice(at + 1)];
-  });
-  const { Name, Peer: SourcePeer } = parseCaller(source);
-  const [SourceNS, SourceName] = nameIn('source', SourcePeer === '' ? source : Name);
-  const [DestinationNS, DestinationName] = nameIn('destination', destination);
-  return [
-    {
-      ...(SourceNS && { SourceNS }),
-      SourceName,
-      ...(SourcePeer && { SourcePeer }),
-      ...(DestinationNS && { DestinationNS }),
-      DestinationName,
-      Action: flags.bool('deny') ? 'deny' : 'allow',
-      ...(meta.length > 0 && { Meta: Object.fromEntries(meta) }),
-    },
-  ];
-}
-
-/** Splits into namespace (`''` if absent) and name. */
-function nameIn(side: string, text: string): readonly [string, string] {
-  const parts = text.split('/');
-  if (parts.length > 2) {
-    throw new Error(`Invalid intention ${side}: input can contain at most one '/'`);
-  }
-  return [parts.length === 2 ? (parts[0] as string) : '', parts.at(-1) as string];
-}
-
-async function intentionIn(path: string, terminal: Terminal, disk: Disk): Promise<Intention> {
-  const bytes = await (path === '-' ? terminal.readInput() : disk.readFile(path)).catch(
-    (cause: unknown) => {
-      throw new Error(fileErrorText('open', path, cause), { cause });
-    },
-  );
-  const intention = JSON.parse(Buffer.from(bytes).toString('utf8')) as Intention;
-  if ((intention.Permissions ?? []).length > 0) {
-    const file = JSON.stringify(path);
-    throw new Error(
-      `cannot create L7 intention from file ${file} using this CLI; use 'config write' instead`,
-    );
-  }
-  return intention;
-}
-
-/** Resolves to `undefined` if no such intention exists. */
-async function replace(api: AgentApi, intention: Intention): Promise<Change | undefined> {
-  const [source, destination] = sidesOf(intention);
-  const names = `intention with source ${JSON.stringify(source)} and destination ${JSON.stringify(destination)}`;
-  const old = await attempt(
-    `Error looking up ${names.replace('intention', 'intention for replacement')}`,
-    () => found(api, { source, destination }),
-  );
-  if (old === undefined) return undefined;
-  await attempt(`Error replacing ${names}`, () =>
-    old.ID && !intention.SourcePeer
-      ? api.send('PUT /v1/connect/intentions/{id}', { id: old.ID }, JSON.stringify(intention))
-      : writeByNames(api, intention),
-  );
-  return difference(settingsOf(old), settingsOf(intention));
-}
-
-function settingsOf({ Action, Permissions, Description, Meta }: Intention) {
-  return { Action, Permissions, Description: Description || undefined, Meta };
-}
-
-/** Finds an intention by its two services or by ID; `undefined` if there is none. */
-async function found(
-  api: AgentApi,
-  options: { readonly source: string; readonly destination: string } | { readonly id: string },
-): Promise<Intention | undefined> {
-  const body = await unlessMissing(() =>
-    'id' in options
-      ? api.send('GET /v1/connect/intentions/{id}', { id: options.id })
-      : api.send('GET /v1/connect/intentions/exact', options),
-  );
-  return body === undefined ? undefined : (JSON.parse(body.toString('utf8')) as Intention);
-}
-
 async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const [source, destination, ...more] = flags.rest;
   if (source === undefined || destination === undefined || more.length > 0) {
@@ -353,7 +156,7 @@ async function get(api: AgentApi, flags: Flags, terminal: Terminal): Promise<num
   const [first, destination, ...more] = flags.rest;
   if (first === undefined || more.length > 0) throw new UsageError(ONE_OR_TWO);
   const options = destination === undefined ? { id: first } : { source: first, destination };
-  const intention = await attempt('Error reading the intention', () => found(api, options));
+  const intention = await attempt('Error reading the intention', () => findIntention(api, options));
   if (intention === undefined) {
     const which =
       destination === undefined
@@ -406,7 +209,7 @@ async function match(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
     readInDatacenters<Matches>(api, flags, 'connect/intentions/match', { by, name }),
   );
   const read = mapReads(matches, (byName) => byName[name] ?? []);
-  const texts = mapReads(read, (all) => all.map((one) => `${described(one)}\n`).join(''));
+  const texts = mapReads(read, (all) => all.map((one) => `${describeIntention(one)}\n`).join(''));
   await warnOfHiddenLists(api, terminal, read, ['intention'], name);
   return printListing({ flags, terminal }, read, LIST, sectionsOf(texts));
 }
@@ -460,21 +263,4 @@ async function removeByNames(api: AgentApi, source: string, destination: string)
   }
   // Older formats may have `till@shop` as the name of a local service.
   return api.send('DELETE /v1/connect/intentions/exact', { source, destination });
-}
-
-/** Source and destination, with the namespace unless it is the default one. */
-function sidesOf(intention: Intention): readonly [string, string] {
-  const side = (namespace: string | undefined, name: string): string =>
-    namespace && namespace !== DEFAULT_NAMESPACE ? `${namespace}/${name}` : name;
-  return [
-    callerText({ ...callerOf(intention), Name: side(intention.SourceNS, intention.SourceName) }),
-    side(intention.DestinationNS, intention.DestinationName),
-  ];
-}
-
-/** `web => db (allow)` */
-function described(intention: Intention): string {
-  const permissions = (intention.Permissions ?? []).length;
-  const detail = permissions === 0 ? (intention.Action ?? '') : counted(permissions, 'permission');
-  return `${sidesOf(intention).join(' => ')} (${detail})`;
 }

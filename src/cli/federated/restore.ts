@@ -21,6 +21,7 @@ import { ticketsOfInvitation } from '../../server/restoring/finding/invited.ts';
 import { RestoreRefusal } from '../../server/restoring/refusal.ts';
 import { lostServers } from '../../server/restoring/servers.ts';
 import type { RestoreRisk } from '../../server/restoring/unconfirmed.ts';
+import { nodesTable } from '../../state/store/tables.ts';
 import { silentLog } from '../../world/log/log.ts';
 import type { StartSurroundings } from '../agent-process.ts';
 import { originText, timeAndAge } from '../backup-origin.ts';
@@ -99,6 +100,7 @@ async function restore(
     ? surroundings.world
     : withProxy(surroundings.world, createCommandLogin());
   const reach = flags.has('wan-address') ? 'directly' : 'by proxy';
+  let isLoneSite = false;
   const report = await runRestore(world, {
     folder,
     source,
@@ -111,11 +113,13 @@ async function restore(
     },
     orderFor: async (draft) => {
       const datacenter = datacenterIn(draft);
+      isLoneSite = isSiteOfOneHost(draft);
       if (datacenter) return federationOrder(surroundings, order, datacenter, draft);
       refuseUnlessPlain(draft, flags);
       return undefined;
     },
-    agreeTo: (risk) => agreeTo(risk, order, say),
+    agreeTo: (risk) =>
+      agreeTo({ ...risk, needsConsent: risk.needsConsent || !isLoneSite }, order, say),
     inspect: inspector?.inspect,
   });
   if (report === undefined) return say(`${folder} was restored before, and goes on with its data`);
@@ -126,10 +130,12 @@ async function restore(
   for (const note of [...found.notes, ...notes]) say(note);
 }
 
-/**
- * A script cannot be asked. It goes on, unless the restore is known to
- * undo something, or could not read what would show that.
- */
+/** Its restore can take back no expulsion, and its hub decides whether it is still a member. */
+function isSiteOfOneHost({ store }: Draft): boolean {
+  return hubIn(store.view()) !== null && store.view().count(nodesTable) <= 1;
+}
+
+/** A script cannot be asked, so it needs -force wherever the restore may undo a withdrawal. */
 async function agreeTo(
   { text, needsConsent }: RestoreRisk,
   { flags, terminal }: StartOrder,

@@ -93,6 +93,24 @@ function outlastsList(
   return Host === follow.host && Port >= follow.portMin && Port <= follow.portMax;
 }
 
+/** An empty file is more often an accident than an order, so it closes no port whose block it may have had. */
+export function keptByEmptyFile(
+  { emptyFile, sidecars, follows }: DeclaredPorts,
+  present: readonly OwnSidecar[],
+): readonly OwnSidecar[] {
+  if (emptyFile === undefined) return [];
+  return present.filter(
+    (one) =>
+      one.Origin !== '' &&
+      !sidecars.some((other) => areRivals(one, other)) &&
+      !follows.some(({ group }) => group === followedGroup(one.Origin)),
+  );
+}
+
+export function emptyFileReason({ emptyFile }: DeclaredPorts): string {
+  return `${emptyFile} is empty. Write it again, or put a comment into it (in JSON, {}) if its ports should close`;
+}
+
 export function planPortChanges(
   declared: DeclaredPorts,
   lists: readonly FollowedList[],
@@ -109,12 +127,15 @@ export function planPortChanges(
       );
     }
   }
-  const close = present.filter(
+  const unwanted = present.filter(
     (one) =>
       one.Origin !== '' &&
       !wanted.some((other) => areRivals(one, other)) &&
       !outlastsList(one, declared, lists),
   );
+  const kept = keptByEmptyFile(declared, unwanted);
+  const close = unwanted.filter((one) => !kept.includes(one));
+  unmet.push(...kept.map((one) => describeUnmet('close', one, emptyFileReason(declared))));
   const open: DeclaredSidecar[] = [];
   for (const sidecar of wanted) {
     // A port for all addresses may have several rivals. One that a command has made decides.

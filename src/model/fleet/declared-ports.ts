@@ -21,6 +21,8 @@ export interface Follow {
 export interface DeclaredPorts {
   readonly sidecars: readonly DeclaredSidecar[];
   readonly follows: readonly Follow[];
+  /** A file of the configuration that is empty, as a failed template or a full disk leaves it. */
+  readonly emptyFile?: string;
 }
 
 export type FollowedList =

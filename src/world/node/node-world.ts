@@ -64,8 +64,8 @@ export function createNodeWorld(workers?: WorkerSettings): World {
 async function loadDisk(): Promise<Disk> {
   const { nodeDisk } = await import('./disk.ts');
   if (process.platform !== 'win32') return nodeDisk;
-  const { withSecretWarnings } = await import('./windows-secrets.ts');
-  return withSecretWarnings(nodeDisk, (text) => void process.stderr.write(text));
+  const { restrictToUser, withPrivateFiles } = await import('./windows-secrets.ts');
+  return withPrivateFiles(nodeDisk, restrictToUser);
 }
 
 function variablesWith(prefix: string): Readonly<Record<string, string | undefined>> {

@@ -25,7 +25,7 @@ test('a hub returns twice', { timeout: 4 * READY_MS }, async () => {
   await hub.output('snapshot save ../second/hub.snap');
   await killProgram(first);
 
-  const restored = await second.start(`-restore=hub.snap -node=hub-2 ${place(HUB)}`);
+  const restored = await second.start(`-restore=hub.snap -force -node=hub-2 ${place(HUB)}`);
   await untilReaches(HUB, 'shop', token);
   await second.output('kv put since restore');
   await second.output('snapshot save ../third/hub.snap');
@@ -36,7 +36,7 @@ test('a hub returns twice', { timeout: 4 * READY_MS }, async () => {
   await Promise.all([
     // It is refused until shop has noticed that the hub is gone.
     expect.poll(setAddress, { timeout: READY_MS, interval: 500 }).toBeDefined(),
-    third.start(`-restore=hub.snap -node=hub-1 ${place(MOVED)}`),
+    third.start(`-restore=hub.snap -force -node=hub-1 ${place(MOVED)}`),
   ]);
   await untilReaches(SHOP, 'hub', token);
   expect(await shop.output(`kv get ${agent} -datacenter=hub since`)).toBe('restore');

@@ -103,24 +103,26 @@ test(
     const warning = /was expelled or removed since may be a member again/;
     expect(await restore(1, { answer: 'no' })).toMatchObject(saying(false, warning));
     expect(await restore(1, { answer: 'yes' })).toMatchObject(saying(true, warning));
-    expect(await restore(1)).toMatchObject(saying(true, /may be a member again.*Restored east/s));
+    expect(await restore(1)).toMatchObject(saying(false, /may be a member again.*add -force/));
+    const forced = { flags: ['-force'] };
+    expect(await restore(1, forced)).toMatchObject(saying(true, /member again.*Restored east/s));
     expect(await restore(3)).toMatchObject(saying(false, /secrets were replaced.*add -force/));
     expect(await restore(3, { flags: ['-force'] })).toMatchObject(
       saying(true, /secrets were replaced/),
     );
 
-    const beside = await restore(2);
+    const beside = await restore(2, forced);
     expect(beside).toMatchObject(saying(true, /stay expelled, as they are in east-\S+: app-1/));
     await keepsOut(beside.on);
     await simulation.settle(east.host.world.disk.remove('/data/raft'));
-    expect(await restore(1, {}, east)).toMatchObject(saying(true, /in the data directory: app-1/));
+    expect(await restore(1, forced, east)).toMatchObject(saying(true, /in the data directory: app-1/));
     await keepsOut(east);
     await east.start();
     expect(await scene.accepting(identity, [east])).toEqual([]);
 
     const limits = { heapBytes: 1024, totalBytes: 1024 };
     const memory = async () => ({ limits, isNearlyExhausted: () => true });
-    expect(await restore(1, { memory })).toMatchObject(saying(false, /do not fit into the/));
+    expect(await restore(1, { memory, ...forced })).toMatchObject(saying(false, /do not fit into the/));
   },
 );
 

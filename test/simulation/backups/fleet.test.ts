@@ -21,7 +21,7 @@ useSynchronousAge();
 const KEY = '/home/shops.key';
 const FILE = '/home/fleet.hcl';
 
-test('the shops of a group are restored with its one key', { timeout: 600_000 }, async () => {
+test('each shop of a group is restored with a key of its own', { timeout: 600_000 }, async () => {
   const { stage, settle, read, host, start, run, succeed, put, until } = createShopScene(1);
   const [hub, desk, one, two] = [host('hub-1'), host('desk'), host('box-1'), host('box-2')];
   const writeFile = (field: string) =>
@@ -99,9 +99,19 @@ test('the shops of a group are restored with its one key', { timeout: 600_000 },
     'keeps no backups',
   );
 
-  const restore = async (printed: string, spare: Host, invitation = '') => {
-    await settle(spare.files.write(KEY, key));
-    const flags = printed.replace(/^ *mobius start /, '').replace('=IP', `=${spare.address}`);
+  const restore = async (deriving: string, printed: string, spare: Host, invitation = '') => {
+    const name = deriving.split(' ').at(-1) ?? '';
+    const inHome = (line: string) => line.replace(name, `/home/${name}`);
+    await succeed(
+      desk,
+      inHome(deriving).replace('  mobius ', '').replace('@INVITATION', invitation),
+    );
+    const siteKey = await read(desk, `/home/${name}`);
+    expect(`${siteKey}`).not.toContain(secret);
+    await settle(spare.files.write(`/home/${name}`, siteKey));
+    const flags = inHome(printed)
+      .replace(/^ *mobius start /, '')
+      .replace('=IP', `=${spare.address}`);
     await start(spare, flags.replace('=FILE', `=${CONFIG}`).replace('@INVITATION', invitation));
     return succeed(spare, 'kv get sales');
   };
@@ -124,18 +134,35 @@ test('the shops of a group are restored with its one key', { timeout: 600_000 },
   };
 
   await switchOff(one);
-  const [afterFailure = ''] = await askHowTo('shop-1');
+  const [keyAfterFailure = '', afterFailure = ''] = await askHowTo('shop-1');
   const firstSpare = host('spare-1');
-  expect(await restore(afterFailure, firstSpare)).toBe('of-shop-1');
+  expect(await restore(keyAfterFailure, afterFailure, firstSpare)).toBe('of-shop-1');
   await untilNewCopy('shop-1');
   await carryToShop(firstSpare, '10.9.0.7');
 
-  const [, remove = '', invite = '', afterTheft = ''] = await askHowTo('shop-2');
+  const [, , remove = '', invite = '', keyAfterTheft = '', afterTheft = ''] =
+    await askHowTo('shop-2');
+  // A thief of the first spare who also learns the signer of another shop cannot read its backups.
+  await refuse(
+    firstSpare,
+    `backup verify -recovery-key=/home/shop-1.key ${/-signer=\w+/.exec(afterTheft)?.[0]} hub@${hub.address}:8443`,
+    'encrypted to another recovery key',
+  );
+  await refuse(
+    desk,
+    keyAfterFailure.replace('  mobius ', '').replace(/\S+$/, KEY),
+    'is not the key of a site',
+  );
+  await refuse(
+    hub,
+    `backup new-key -recovery-key=${DATA}/backups/new.key`,
+    'in the data directory',
+  );
   await succeed(hub, remove.replace('  mobius federation remove', 'federation remove -yes'));
-  expect(await askHowTo('shop-2')).toEqual([invite, afterTheft]);
+  expect(await askHowTo('shop-2')).toEqual([invite, keyAfterTheft, afterTheft]);
   const invitation = await succeed(hub, invite.replace('  mobius ', ''));
   const spare = host('spare-2');
-  expect(await restore(afterTheft, spare, invitation)).toBe('of-shop-2');
+  expect(await restore(keyAfterTheft, afterTheft, spare, invitation)).toBe('of-shop-2');
   await untilNewCopy('shop-2');
   const verify = (line: string) =>
     `backup verify -recovery-key=${KEY} ${/-signer=\w+/.exec(line)?.[0]} hub@${hub.address}:8443`;

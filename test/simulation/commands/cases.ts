@@ -23,6 +23,7 @@ interface Case {
 export const ELSEWHERE: Readonly<Record<string, string>> = {
   'acl bootstrap': '"start" has done it, and it works once',
   'backup how-to-restore': 'it needs a site with a backup, as in backups/fleet.test.ts',
+  'backup site-key': 'it needs the same',
   'connect redirect-traffic': 'it runs iptables',
   debug: 'it reads for minutes',
   exec: 'it runs programs',
@@ -118,10 +119,10 @@ export const CASES: Readonly<Record<string, Case>> = {
   apply: {
     lines: ['-yes -invitations=/data/invitations /data/fleet.hcl', '-yes /data/edited-fleet.hcl'],
   },
-  'backup key': { lines: ['-recovery-key=/data/recovery.key'] },
-  'backup new-key': { lines: ['-recovery-key=/data/group.key'] },
+  'backup key': { lines: ['-recovery-key=/recovery.key'] },
+  'backup new-key': { lines: ['-recovery-key=/group.key'] },
   'backup to': {
-    before: ['backup key -recovery-key=/data/recovery.key'],
+    before: ['backup key -recovery-key=/recovery.key'],
     lines: ['west', '-stop west'],
   },
   'catalog health': { lines: ['api'] },

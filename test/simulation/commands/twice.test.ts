@@ -220,19 +220,6 @@ describe('a command that takes something away, but misses it', () => {
     expect(stderr).toContain('no known datacenter is named "West"');
     await succeed('acl policy delete -name=placed');
   });
-
-  test.each([
-    ['key_prefix "pw/*"', 'no pattern'],
-    ['service "db-*"', 'use service_prefix'],
-    ['key_prefix "/pw"', 'without a slash'],
-    ['key "pw/"', 'need key_prefix'],
-    ['key_prefix "pw/"', ''],
-  ])('a policy that denies %s', async (rule, advice) => {
-    const rules = `-rules='${rule} { policy = "deny" }'`;
-    const { stderr } = await succeed(`acl policy create -name=denying ${rules}`);
-    await succeed('acl policy delete -name=denying');
-    expect(stderr).toEqual(advice && expect.stringContaining(advice));
-  });
 });
 
 test('autopilot warns of a setting that only Consul Enterprise obeys', async () => {

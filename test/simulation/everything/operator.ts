@@ -134,12 +134,14 @@ function withNamedBackup({ newestBackup }: Datacenter, flags: readonly string[],
 
 /**
  * A clock that was ahead leaves more backups that seem later than a restore reads. The operator knows
- * that the named one is the newest, and agrees.
+ * that the named one is the newest, and agrees. So does the operator of a restore that nobody can confirm,
+ * unless it names something that it would undo.
  */
 function withConsent(flags: readonly string[], refusal: string) {
-  const isAsked = /\(only the newest \d+ of \d+ later backups were tried\).*add -force/.test(
-    refusal,
-  );
+  const isAsked =
+    /(\(only the newest \d+ of \d+ later backups were tried\)|was made\. A host that was).*add -force/.test(
+      refusal,
+    );
   return isAsked && !flags.includes('-force') ? [...flags, '-force'] : flags;
 }
 

@@ -57,7 +57,7 @@ test('only a write that concerns the site reaches it, and then at once', LONG, a
   expect(await scene.own(shop, 'GET', '/v1/kv/prices/milk?raw')).toBe(2);
 
   for (const line of [
-    'intention create -deny anybody else',
+    'intention create -deny -ahead anybody else',
     'intention create -replace -deny till@shop stock',
   ]) {
     await simulation.run(MINUTE_MS);

@@ -24,7 +24,7 @@ test('a resting spoke gets changes at once, and its faults are noticed', LONG, a
   const { hub, simulation } = scene;
   const { network } = simulation;
   await scene.json(hub, 'PUT', '/v1/kv/prices/milk', '2');
-  await scene.run(hub, 'intention create -deny anybody else');
+  await scene.run(hub, 'intention create -deny -ahead anybody else');
   await simulation.run(2 * SECOND_MS);
   expect(await scene.json(shop, 'GET', '/v1/kv/prices/milk?raw')).toBe(2);
   await scene.json(shop, 'GET', '/v1/config/service-intentions/else?stale');

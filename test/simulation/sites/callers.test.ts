@@ -137,7 +137,7 @@ test("a name that could mean a site's caller is never taken for a local one", LO
   expect(await said('check till@hub db')).toContain('leave out @hub');
   expect(await said('create -datacenter=shop -deny till@shop db')).toContain('leave out @shop');
   for (const caller of ['till.shop', 'till@shop.hub', 'shop:till', 'till:SHOP', 'peer:shop:till'])
-    expect(await said(`create -deny ${caller} db`)).toContain('no effect on till@shop');
+    expect(await said(`create -deny -ahead ${caller} db`)).toContain('no effect on till@shop');
   expect(await said('create ann@work.eu db')).toContain('Created: ');
   for (const line of [
     'create -deny till db.shop',
@@ -150,12 +150,12 @@ test("a name that could mean a site's caller is never taken for a local one", LO
     'Created: till.eu => db.eu (allow)\ntill.eu gains db.eu.\n',
   );
   expect(await said('match -source till@shop')).toContain('cannot be matched by source');
-  expect(await said('create -deny till@shpo db')).toContain('no site or peer named shpo');
+  expect(await said('create -deny -ahead till@shpo db')).toContain('no site or peer named shpo');
   expect(await said('create till@shpo db')).toContain('add -replace');
   expect(await said('get till@shpo db')).toMatch(/^Source: +till@shpo\n/);
 
   // A caller that is denied refuses the whole command, and the other caller is not allowed.
-  await said('create -deny till@shop vault');
+  await said('create -deny -ahead till@shop vault');
   expect((await scene.run(hub, 'expose -allow=web -allow=till@shop vault 8200')).exit).toBe(1);
   expect(await said('check web vault')).toBe('Denied\n');
 
@@ -173,7 +173,7 @@ test('the status names an intention that was stored for a local namesake', LONG,
   const scene = await SiteScene.of(1);
   const { hub } = scene;
   // Before the site has joined, this stores what earlier releases have stored for till@shop.
-  await scene.run(hub, 'intention create -deny default/till@shop db');
+  await scene.run(hub, 'intention create -deny -ahead default/till@shop db');
   await scene.site('shop');
   const status = async () => (await scene.run(hub, 'status -all')).text;
   await scene.eventually(async () =>

@@ -118,7 +118,7 @@ test(
     await fleet.succeed('kv put prices/milk 1');
     await awaitPrice('1');
     const session = await scene.connect(shop, 15_432);
-    expect(await fleet.succeed('intention create -deny *@shop-1 *')).toContain(
+    expect(await fleet.succeed('intention create -deny -ahead *@shop-1 *')).toContain(
       'stops nobody: till@shop-1 => db is more exact, and wins.',
     );
     await fleet.succeed('intention delete *@shop-1 *');
@@ -295,7 +295,9 @@ test(
     const { fleet, scene, shop } = await startFleet(`${FOLLOW} ${PRINTER}`);
     const create = (words: string) => fleet.succeed(`intention create -datacenter=shop-1 ${words}`);
     expect(await create('desk@hub printer')).toContain('desk in hub gains printer.');
-    expect(await create('-deny *@hub *')).toContain('intention create -datacenter=shop-1 -replace');
+    expect(await create('-deny -ahead *@hub *')).toContain(
+      'intention create -datacenter=shop-1 -replace',
+    );
     expect(await create('desk@hub db')).toContain('services export -datacenter=shop-1 -name=db');
 
     await shop.stop();

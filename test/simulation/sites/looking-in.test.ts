@@ -241,7 +241,7 @@ test('the audit streams tell a failed reload from a good restart', async () => {
 
 describe('a command with the name of a site', () => {
   /** These use the name for what they make or start, or ask no agent. */
-  const ASKS_NO_SITE = /^(start|agent|service install|tls |connect proxy)/;
+  const ASKS_NO_SITE = /^(start|agent|service install|tls |connect proxy|backup site-key)/;
   const OWN_LINES: Readonly<Record<string, string>> = {
     'snapshot restore': '/data/api.hcl',
     login: '-method=ci -bearer-token-file=/data/api.hcl -token-sink-file=/data/job.token',

@@ -35,8 +35,8 @@ export interface ReloadingAgent {
   json<T>(target: string): Promise<T>;
   /** The answer section of the agent's DNS response, line by line. */
   dig(asking: Asking): Promise<readonly string[]>;
-  /** Replaces the settings, and requests a reload by the API. */
-  reload(settings: object): Promise<Answered>;
+  /** Replaces the settings, or the text of their file, and requests a reload by the API. */
+  reload(settings: object | string): Promise<Answered>;
   stop(): Promise<void>;
 }
 
@@ -47,9 +47,12 @@ export async function startReloadingAgent(
 ): Promise<ReloadingAgent> {
   const simulation = createSimulation({ seed });
   const { world } = simulation.host({ name: 'one', addresses: [AGENT_ADDRESS] });
-  const write = (settings: object): Promise<void> =>
+  const write = (settings: object | string): Promise<void> =>
     simulation.settle(
-      world.disk.writeFileAtomic('/conf/a.json', Buffer.from(JSON.stringify(settings))),
+      world.disk.writeFileAtomic(
+        '/conf/a.json',
+        Buffer.from(typeof settings === 'string' ? settings : JSON.stringify(settings)),
+      ),
     );
   await simulation.settle(world.disk.makeDirectory('/conf'));
   await write(first);

@@ -195,7 +195,9 @@ export async function followRefusal(lab: DamageLab, node: NodeName, started: Sta
       invitation = await lab.eventually(() => lab.output('hub', command));
     else if (!command.startsWith('mobius start')) await lab.output(node, command);
     else {
-      const again = await lab.launch(node, command);
+      // The hub's only neighbour is a spoke, which cannot be asked, and nobody answers a question here.
+      const consent = node === 'hub' && command.includes(' -restore=') ? ' -force' : '';
+      const again = await lab.launch(node, command + consent);
       expect(again.isReady, `${command}\n${again.lines().join('\n')}`).toBe(true);
       isBack = true;
     }

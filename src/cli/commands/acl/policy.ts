@@ -4,8 +4,11 @@ import type { FlagSpec, Flags } from '../../../config/flag-syntax.ts';
 import type { Disk } from '../../../world/world.ts';
 import { type AgentApi, attempt } from '../../agent-api.ts';
 import { type Command, UsageError } from '../../command.ts';
+import { AHEAD } from '../../effect/denials.ts';
+import { withLastingPipes } from '../../lasting-pipes.ts';
+import { look } from '../../look.ts';
 import { deleting, listing, printing, rewriteRow, updating } from './commands.ts';
-import { idleWarnings, validDatacenters } from './idle-rules.ts';
+import { foreseeDenials, idleWarnings, validDatacenters } from './idle-rules.ts';
 import {
   dataOf,
   flag,
@@ -64,9 +67,12 @@ const CONTENT: readonly FlagSpec[] = [
     'Datacenter in which the policy applies; by default all. Repeatable.',
   ),
   flag('rules', 'string', 'The rules as text, as @file, or - for standard input.'),
+  AHEAD,
 ];
 
-export function policyCommands(disk: Disk): readonly Command[] {
+export function policyCommands(files: Disk): readonly Command[] {
+  // The rules are read before the change, and for it.
+  const disk = withLastingPipes(files);
   return [
     createCommand(disk),
     updateCommand(disk),
@@ -111,6 +117,24 @@ async function policyId(api: AgentApi, flags: Flags): Promise<string> {
   );
 }
 
+function foreseeRules(disk: Disk, policy: 'new' | 'stored'): NonNullable<Command['foresee']> {
+  return async (api, flags, terminal) => {
+    const given = flags.string('rules');
+    if (given === undefined || flags.bool(AHEAD.name)) return {};
+    const failure = policy === 'new' ? 'Error loading rules' : 'Error loading data source';
+    const rules = await attempt(failure, () => dataOf(given, disk, terminal));
+    const seen = await foreseeDenials(api, rules);
+    if (seen.doubt === undefined || policy === 'new') return seen;
+    const id = flags.string('id');
+    const key =
+      id === undefined
+        ? `name/${encodeURIComponent(flags.string('name') ?? '')}`
+        : encodeURIComponent(id);
+    const stored = await look<{ readonly Rules: string }>(api, `/v1/acl/policy/${key}`);
+    return 'found' in stored ? foreseeDenials(api, rules, stored.found?.Rules) : seen;
+  };
+}
+
 function createCommand(disk: Disk): Command {
   return printing(disk, POLICY_SHAPE, {
     path: ['acl', 'policy', 'create'],
@@ -133,6 +157,7 @@ for it is agent "east-1" { policy = "read" }.`,
       '-name=readers -rules=\'key_prefix "" { policy = "read" }\'',
     ],
     flags: [flag('name', 'string', 'Name of the new policy. Required.'), ...CONTENT],
+    foresee: foreseeRules(disk, 'new'),
     run: async (api, flags, terminal) => {
       const Name = flags.string('name') ?? '';
       if (Name === '') throw new UsageError("Missing require '-name' flag");
@@ -146,7 +171,7 @@ for it is agent "east-1" { policy = "read" }.`,
       const row = await attempt('Failed to create new policy', () =>
         writeRow(api, '/v1/acl/policy', policy),
       );
-      terminal.err(await idleWarnings(api, flags, Rules));
+      terminal.err(await idleWarnings(api, flags));
       return row;
     },
   });
@@ -162,6 +187,7 @@ function updateCommand(disk: Disk): Command {
       ...CONTENT,
       flag('no-merge', 'bool', 'Reset the settings of the policy that are not given.'),
     ],
+    foresee: foreseeRules(disk, 'stored'),
     run: async (api, flags, terminal) => {
       const ID = await policyId(api, flags);
       formatOf(flags);
@@ -183,7 +209,7 @@ function updateCommand(disk: Disk): Command {
       const update = await attempt(`Error updating policy ${named}`, () =>
         rewriteRow(api, path, { ...before, ...given, ID }),
       );
-      terminal.err(await idleWarnings(api, flags, given.Rules));
+      terminal.err(await idleWarnings(api, flags));
       return update;
     },
   });

@@ -395,7 +395,8 @@ export const CALL_PROBLEMS = {
       if (hasRulesInFile) {
         return advice`The fleet's file says who may call ${service}. If this rule should hold, ${isDeny ? 'take' : 'put'} ${meant} ${isDeny ? 'out of' : 'into'} the allow list of ${service} there. Then run ${APPLY}, which shows that it would remove this intention.`;
       }
-      const create = mobius('intention create', { replace: true, deny: isDeny }, meant, service);
+      const flags = { replace: true, deny: isDeny, ahead: isDeny };
+      const create = mobius('intention create', flags, meant, service);
       const remove = mobius('intention delete', {}, callerText({ Name: meant, Peer: '' }), service);
       return advice`If it should hold, run ${create}. Then run ${remove}.`;
     },

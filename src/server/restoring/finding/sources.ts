@@ -95,6 +95,26 @@ export async function findBackup(
   return { ...found, later: async () => [unlisted, ...((await found.later?.()) ?? [])] };
 }
 
+/** Lists the backups of one datacenter in a store, without a choice among them. */
+export async function listBackups(
+  world: World,
+  place: string,
+  options: SourceOptions,
+): Promise<readonly BackupFile[]> {
+  const kind = await world.disk.inspect(place).then(
+    (found) => found.kind,
+    // It may be the address of a store.
+    () => undefined,
+  );
+  if (kind === 'file') return [fileAt(world.disk, place)];
+  const source = await sourceAt(world, place, options, kind);
+  if (source === undefined) throw new RestoreRefusal(`${place} is no file, directory or store`);
+  const all = newestFirst((await listingOf(source)).backups);
+  return ofDatacenter(place, all, undefined, options.datacenter)
+    .filter((one, at, own) => own.findIndex(({ Name }) => Name === one.Name) === at)
+    .map((backup) => ({ Name: backup.Name, chunks: () => piecesOf(source, backup) }));
+}
+
 /**
  * Says why an unencrypted backup is refused from this kind of place; `undefined` if it is accepted.
  * Only a directory can hold such backups: a server's own, or a copy of it.

@@ -93,7 +93,7 @@ const SWEEP_CASES: Readonly<Record<string, SweepCase | readonly SweepCase[]>> = 
   },
   'intention create': {
     before: ['expose -allow=web mail 2525', 'reach -as=web mail 12525'],
-    lines: ['-replace -deny web mail', '-replace -deny till@shpo db'],
+    lines: ['-replace -deny web mail', '-replace -deny -ahead till@shpo db'],
   },
   join: { changesNothing: true },
   keyring: {

@@ -21,7 +21,7 @@ useSynchronousAge();
 const SAMPLE: Readonly<Record<string, RegExp>> = {
   'services register /data/service.json': /replace \/data\/checks.* #2: (lasting error|crash)/,
   'intention create -replace -deny web': /overview\/calls #1: error/,
-  'intention create -replace -deny till': /exported-services.* #1: error/,
+  'intention create -replace -deny -ahead till': /exported-services.* #1: error/,
   'apply -yes /data/edited': /PUT \/v1\/config #1: lost answer/,
   'federation rotate': /hub-1 replace .*remote.keyring #5: error/,
   'keyring -install': /s1-0 replace .*local.keyring #1: lasting error/,

@@ -40,7 +40,13 @@ export async function sendBack(
   const image = await takeImage(original);
   await insist(scene, place, ['kv put', key, '1']);
   // A secondary that has replicated this stops when its primary goes back.
-  await insist(scene, place, ['intention create', '-deny', `caller${scene.number()}`, 'stock']);
+  await insist(scene, place, [
+    'intention create',
+    '-deny',
+    '-ahead',
+    `caller${scene.number()}`,
+    'stock',
+  ]);
   await untilKey(scene, replicas, key, 'there');
   await insist(scene, place, ['snapshot save', snapshot]);
   await scene.stage.pause(COMPARED_MS);
