@@ -122,8 +122,8 @@ function sessionActor(deps: SessionDeps) {
       resumable: { streams: deps.resumable, peer: peerOf(row) },
       listener: {
         opened: (stream, kind, party) => end.opened(stream, kind, party),
-        silenceChanged: (isSilent) => {
-          tell({ type: isSilent ? 'link.silent' : 'link.heard' });
+        silenceChanged: (isSilent, quietMs) => {
+          tell(isSilent ? { type: 'link.silent', quietMs } : { type: 'link.heard' });
           tellReports?.(isSilent ? { type: 'link.silent' } : { type: 'link.heard', ...now() });
         },
         closed: (error) => {

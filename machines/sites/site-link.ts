@@ -33,6 +33,8 @@ const REST_MS = 200;
 const REDIAL_MS = 2 * SECOND_MS;
 /** A silent link still counts as online for this long, since a line that has suddenly filled looks the same. */
 const LATE_MS = 5 * SECOND_MS;
+/** But only until so long after its last byte, so that a dead site is offline within 30 s. */
+const QUIET_MS_MAX = 29 * SECOND_MS;
 /** A site that has just restarted is refused a few times too, until its old link has fallen silent. */
 const RIVALS_MIN = 7;
 /** The first dials after an election or a restart of the hub are expected to fail. */
@@ -67,7 +69,9 @@ export interface SiteLinkContext {
 
 export type SiteLinkEvent =
   | ({ readonly type: 'link.offered' } & Offer)
-  | { readonly type: 'link.silent' | 'link.heard' | 'link.ended' }
+  /** `quietMs`: for how long nothing has arrived, if that is known. */
+  | { readonly type: 'link.silent'; readonly quietMs?: number }
+  | { readonly type: 'link.heard' | 'link.ended' }
   /** Something has changed that the hub's answer to the site's report is made from. */
   | { readonly type: 'news.possible' }
   /** The site's host has other addresses, so the link may be dead. */
@@ -116,7 +120,10 @@ const s = setup({
     review: REVIEW_MS,
     rest: REST_MS,
     redial: REDIAL_MS,
-    late: LATE_MS,
+    late: ({ event }) => {
+      const quietMs = ('quietMs' in event && event.quietMs) || 0;
+      return Math.min(Math.max(Math.floor(QUIET_MS_MAX - quietMs), 0), LATE_MS);
+    },
     rivalGone: 2 * REFUSED_MS,
   },
 });

@@ -37,7 +37,8 @@ const HEARTBEAT_MS = 20 * SECOND_MS;
 export interface SiteLinkListener {
   /** `party` is `undefined` for a stream between the two ends themselves. */
   opened(stream: ByteStream, kind: StreamKind, party: string | undefined): void;
-  silenceChanged(isSilent: boolean): void;
+  /** `quietMs`: for how long nothing has arrived. */
+  silenceChanged(isSilent: boolean, quietMs: number): void;
   closed(error: Error): void;
 }
 
@@ -90,7 +91,8 @@ export class SiteLink {
         },
         silenceChanged: () => {
           this.#resetDoubtful();
-          listener.silenceChanged(this.#session.isSilent);
+          const { isSilent, heardAtMs } = this.#session;
+          listener.silenceChanged(isSilent, clock.monotonic() - heardAtMs);
         },
         closed: (error) => listener.closed(error),
       },
