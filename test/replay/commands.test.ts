@@ -104,7 +104,7 @@ function shape(text: string): string {
       .replace(/^(\t\w+ =).*$/gm, '$1')
       // Among Consul's tags, nodes announce their release and features of their own.
       .replace(
-        /ft_(bak|cmp|lin|mesh|peer|read|relay|restart|status|survey)=1,|mobius=[^,\s]+,/g,
+        /ft_(bak|cmp|lin|mesh|peer|read|relay|restart|status|survey|v)=\d+,|mobius=[^,\s]+,/g,
         '',
       )
       // `debug` also says what its archive lacks.

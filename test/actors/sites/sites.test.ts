@@ -238,7 +238,7 @@ describe('a link', () => {
     for (const end of [...hub.ends.values(), ...shop.ends.values()]) end.link?.probe();
     await clock.advance(4000);
     shop.peerLinks[0]?.[1].destroy();
-    await shop.exports({ web: 'plant' }).clock.advance(2000);
+    await shop.exports({ web: 'plant' }).clock.advance(5000);
     expect([hub.ends.get('shop')?.isOnline, shop.ends.get('hub')?.isOnline]).toEqual([
       false,
       false,

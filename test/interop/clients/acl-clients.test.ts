@@ -96,13 +96,15 @@ describe.each(MAKERS)('on a server of %s', (maker) => {
     await step(consul.agent.members());
     await step(consul.agent.service.register('web'));
     await step(consul.session.create({}));
-    const { legacy } = root.acl;
-    const rules = 'key "npm/" { policy = "read" }';
-    const { ID } = (await legacy.create({ name: 'npm', type: 'client', rules })) as { ID: string };
+    // This client has no calls for policies and tokens.
+    const Rules = 'key_prefix "npm/" { policy = "read" }';
+    await server.ask('PUT', '/v1/acl/policy', token, { Name: 'npm', Rules });
+    const made = await server.ask('PUT', '/v1/acl/token', token, { Policies: [{ Name: 'npm' }] });
+    const { SecretID: ID, AccessorID } = JSON.parse(made.text);
     const reader = new Consul({ ...at, defaults: { token: ID } });
     await step(reader.kv.get({ key: 'npm/a', raw: true }).then(String));
     await step(reader.kv.set('npm/a', '2'));
-    await step(legacy.destroy(ID));
+    await server.ask('DELETE', `/v1/acl/token/${AccessorID}`, token);
     await step(reader.kv.get('npm/a'));
     await expectRecorded(steps.map((one) => `${JSON.stringify(one)}\n`).join(''), 'acl-npm');
   });

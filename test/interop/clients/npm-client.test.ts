@@ -246,5 +246,5 @@ test('transactions', async () => {
 test('acl calls return that ACLs are disabled', async () => {
   await expect(consul.acl.bootstrap()).rejects.toThrow('ACL support disabled');
   await expect(consul.acl.replication()).rejects.toThrow('ACL support disabled');
-  await expect(consul.acl.legacy.list()).rejects.toThrow('ACL support disabled');
+  await expect(consul.acl.legacy.list()).rejects.toMatchObject({ statusCode: 404 });
 });
