@@ -109,7 +109,7 @@ test('a call that expose allows before its site joins works after the join', LON
 });
 
 test(
-  'a denial says what it does, and outlasts a nightly run; a suspension ends sessions',
+  'a denial says what it does, ends its sessions, and outlasts a nightly run',
   LONG,
   async () => {
     const { fleet, scene, hub, shop } = await startFleet();
@@ -133,7 +133,7 @@ test(
     expect([await scene.call(shop, 15_432), session.isOpen]).toEqual(['', false]);
 
     // The file now denies the same, so it undoes nothing.
-    expect(await fleet.apply(SUSPENDED)).not.toContain('gains');
+    expect(await fleet.apply(SUSPENDED)).toContain('nobody gains or loses it');
     await fleet.succeed('kv put prices/milk 2');
     await scene.simulation.run(5 * SECOND_MS);
     await awaitPrice('1');
