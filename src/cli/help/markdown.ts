@@ -5,9 +5,8 @@ import type { FlagSpec } from '../../config/flag-syntax.ts';
 import { CHANGE_FIELDS } from '../changes.ts';
 import type { Command, JsonForm } from '../command.ts';
 import { jsonFormsOf } from '../derived.ts';
-import { undoText } from '../effect/undo.ts';
 import { FORMAT, SHORT_JSON } from '../json-output.ts';
-import { byName, examplesOf, flagsOf, twinsOf } from './usage.ts';
+import { byName, examplesOf, flagsOf, twinsOf, undoText } from './usage.ts';
 
 const OUTPUT = `On a terminal, errors, warnings and failed members have colours, unless \`NO_COLOR\` is set, and long
 commands show their progress. In a pipe or a file, the output is plain text.

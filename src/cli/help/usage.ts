@@ -3,7 +3,7 @@
 import { describeFlags, type FlagSpec } from '../../config/flag-syntax.ts';
 import type { Command, JsonForm, Twin } from '../command.ts';
 import { allFlagsOf, jsonFormsOf } from '../derived.ts';
-import { undoText } from '../effect/undo.ts';
+import type { Undo } from '../effect/foresight.ts';
 
 /** The flags with which a command reaches its agent. They are listed after its own. */
 const CONNECTION_FLAGS = new Set([
@@ -40,6 +40,12 @@ export function usage(program: string, command: Command): string {
 
 export function examplesOf(program: string, { path, examples }: Command): readonly string[] {
   return examples.map((rest) => `${program} ${path.join(' ')} ${rest}`.trimEnd());
+}
+
+export function undoText(program: string, undo: Undo): string {
+  if ('never' in undo) return `It cannot be undone: ${undo.never}.`;
+  if ('needless' in undo) return `It needs no undo: ${undo.needless}.`;
+  return `To undo it, run "${program} ${undo.by}"${undo.how ? `, ${undo.how}` : ''}.`;
 }
 
 function twinText(program: string, { name, which }: Twin): string {
