@@ -178,6 +178,8 @@ describe.each([OLD, NEWER])('validate, beside $title', (reference) => {
     // Later releases repeat the value, which may be a secret.
     const reasonOfTheirs = theirs.reason
       .replace(/, value: '.*'$/, '')
+      // mobius names no offset in bad base64.
+      .replace(/(?<=illegal base64 data) at input byte \d+/, '')
       // mobius calls itself by its own name.
       .replace(/(by|in) this version of Consul$/, 'by mobius');
     expect(plain(await mobius(file))).toEqual({ ...theirs, reason: reasonOfTheirs });
