@@ -19,7 +19,7 @@ let followerVersion = '2.0.0';
 beforeAll(async () => {
   const { serverOfMember } = tags;
   vi.spyOn(tags, 'serverOfMember').mockImplementation((member) => {
-    const ofConsul = followerVersion.startsWith('1.8.') && { ft_status: '0', ft_v: '0' };
+    const ofConsul = followerVersion.startsWith('1.') && { ft_status: '0', ft_v: '0' };
     const older = {
       ...member,
       tags: { ...member.tags, ...ofConsul, build: `${followerVersion}:` },
