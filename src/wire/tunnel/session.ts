@@ -103,6 +103,7 @@ export class TunnelSession implements StreamCarrier {
   #quietTicks = 0;
   /** The ticks since the first frame of a stream or a message that no ping has followed. */
   #unmeasuredTicks: number | undefined;
+  #hasFrameInTick = false;
   /** The pause between two pings while nothing waits for an answer; absent until both ends agree on one. */
   #heartbeatMs: number | undefined;
   /** Whether a stream or a message has had a frame since the last ping after a quiet second. */
@@ -384,6 +385,8 @@ export class TunnelSession implements StreamCarrier {
       this.#timer = clock.setTimeout(() => this.probe(), restMs);
       return;
     }
+    const isBusy = this.#hasFrameInTick;
+    this.#hasFrameInTick = false;
     this.#quietTicks += 1;
     if (this.#pace.isWaiting) this.#unmeasuredTicks = undefined;
     else if (this.#unmeasuredTicks !== undefined) this.#unmeasuredTicks += 1;
@@ -397,7 +400,7 @@ export class TunnelSession implements StreamCarrier {
     } else if (this.#quietTicks >= PING_TICKS[side] && !this.#pace.isWaiting) {
       this.#hasWorked = false;
       this.#measure();
-    } else if ((this.#unmeasuredTicks ?? 0) >= MEASURE_TICKS) this.#measure();
+    } else if (isBusy && (this.#unmeasuredTicks ?? 0) >= MEASURE_TICKS) this.#measure();
   }
 
   #measure(): void {
@@ -407,6 +410,7 @@ export class TunnelSession implements StreamCarrier {
 
   #noteWork(): void {
     this.#hasWorked = true;
+    this.#hasFrameInTick = true;
     this.#unmeasuredTicks ??= 0;
   }
 

@@ -16,6 +16,7 @@ import {
   type GatewayKey,
 } from '../../../src/federation/sites/tunnels/opening.ts';
 import { askingFor } from '../../../src/federation/sites/tunnels/passing.ts';
+import { OWN_PROTOCOL } from '../../../src/model/cluster/protocol.ts';
 import {
   SIBLING_ALPN,
   SITE_TUNNEL_ALPN,
@@ -246,6 +247,7 @@ describe.each(seeds([1]))('seed %i', (seed) => {
         type: 'hello',
         id: expect.any(String),
         role: 'gateway',
+        protocol: OWN_PROTOCOL,
         resumes: true,
         heartbeatMs: 40_000,
       },
