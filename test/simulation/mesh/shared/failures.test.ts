@@ -122,10 +122,10 @@ describe.each(seeds([1], [2, 3, 4]))('seed %i', (seed) => {
     expect(Math.max(...outcomes.map(({ tookMs }) => tookMs))).toBeLessThan(1.1 * SECOND_MS);
   });
 
-  test('each call is authorized, and an open one outlives the intake', async () => {
+  test('each call is authorized, and an open one ends with a denial but outlives its certificate', async () => {
     const { calls, hosts, port, simulation } = await farInstances(seed, ['hub-a']);
     const { scene } = calls;
-    const open = await simulation.settle(calls.connect(port));
+    let open = await simulation.settle(calls.connect(port));
     const askOpen = () => simulation.settle(calls.ask(port, open, 'again'));
     expect(await askOpen()).toBe('hub-a');
     const intention = '/v1/connect/intentions/exact?source=till&destination=db-hub';
@@ -133,9 +133,11 @@ describe.each(seeds([1], [2, 3, 4]))('seed %i', (seed) => {
     const { accepted } = calls;
     expect(sharesOf(await calls.series(port, 3, 10))).toEqual({ '': 3 });
     expect(calls.accepted).toBe(accepted);
-    expect(await askOpen()).toBe('hub-a');
+    expect(await askOpen()).toBe('');
     await scene.json(scene.hub, 'PUT', intention, { Action: 'allow' });
     expect((await calls.call(port)).by).toBe('hub-a');
+    open = await simulation.settle(calls.connect(port));
+    expect(await askOpen()).toBe('hub-a');
 
     // By the instance's clock, the caller's certificate has ended.
     for (const { host } of hosts) host.clockSkewMs = 80 * HOUR_MS;
