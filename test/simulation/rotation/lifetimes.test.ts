@@ -58,6 +58,12 @@ function followersAt(
   ];
 }
 
+/** What a follower keeps when its token ends. An Envoy loses its listeners. */
+function keptView(follower: Follower): string {
+  if (!(follower instanceof Envoy)) return follower.view;
+  return JSON.stringify([follower.resources('clusters'), follower.resources('endpoints')]);
+}
+
 /** Those that an agent answers from what it has, also while it is cut off. */
 const READS = [
   'agent/self',
@@ -124,7 +130,7 @@ test.each(seeds([2]))(
     );
 
     await simulation.run(endMs - simulation.nowMs);
-    const views = followers.map(({ view }) => view);
+    const views = followers.map(keptView);
     const after = await statuses(sites, tokenAt);
     await simulation.run(STREAMS_MS);
     // An agent that is cut off accepts a registration, although it cannot sync it.
@@ -136,8 +142,11 @@ test.each(seeds([2]))(
         .filter(({ status }) => status !== 403 && !(status === 500 && cut === 'every agent'))
         .map(({ what }) => `too late: ${what}`),
       ...followers
-        .filter(({ view }, at) => view !== views[at])
+        .filter((one, at) => keptView(one) !== views[at])
         .map(({ name }) => `${name} got a change`),
+      ...followers
+        .filter((one) => one instanceof Envoy && one.resources('listeners').length > 0)
+        .map(({ name }) => `${name} still listens`),
     ]);
   },
 );
