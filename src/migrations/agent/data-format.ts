@@ -36,7 +36,11 @@ export async function recordFormat(
   directory: string,
   log: Pick<Log, 'warn'>,
 ): Promise<void> {
-  if ((await readFormat(disk, directory)) === DATA_FORMAT) return;
+  const format = await readFormat(disk, directory);
+  if (format === DATA_FORMAT) return;
+  // If even this fails, so does the write, which reports it.
+  if (format === undefined && (await disk.exists(fileIn(directory)).catch(() => false)))
+    log.warn('a damaged file is written again', { file: fileIn(directory) });
   await disk
     .writeFileAtomic(fileIn(directory), Buffer.from(`mobius data format ${DATA_FORMAT}\n`))
     .catch((error: unknown) =>

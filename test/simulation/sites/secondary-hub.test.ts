@@ -63,7 +63,7 @@ test('a secondary hub exports its own services, and takes a permission away', LO
   const { Warnings } = await scene.json(hub, 'PUT', `${PATH}/remove?plan&name=shop`);
   expect(Warnings).toHaveLength(2);
   expect(Warnings).toContainEqual(
-    expect.stringMatching(/keeps the keys.* In hub, "mobius kv shares"/),
+    expect.stringMatching(/^shop keeps the keys that it has got\. If one/),
   );
   expect(Warnings).toContainEqual(expect.stringContaining('A new invitation would give shop'));
 });

@@ -45,6 +45,7 @@ const UNNOTICED: readonly (readonly [why: string, RegExp, only?: Damage])[] = [
   ['hints for gossip, which also has the recorded servers', /^serf\/\w+\.snapshot$/],
   ['checked when a backup is verified or restored', /^backups\/.*\.snap(\.age)?$/],
   ['each stands in for the other', /^backups\/kept\/[^/]+\/(tickets$|receipts\/)/],
+  ['a directory of an older format has none', /^format$/, 'removed'],
   ['the check is critical until its next update', /^checks\/state\//, 'removed'],
 ];
 
