@@ -115,14 +115,18 @@ test(
     expect(beside).toMatchObject(saying(true, /stay expelled, as they are in east-\S+: app-1/));
     await keepsOut(beside.on);
     await simulation.settle(east.host.world.disk.remove('/data/raft'));
-    expect(await restore(1, forced, east)).toMatchObject(saying(true, /in the data directory: app-1/));
+    expect(await restore(1, forced, east)).toMatchObject(
+      saying(true, /in the data directory: app-1/),
+    );
     await keepsOut(east);
     await east.start();
     expect(await scene.accepting(identity, [east])).toEqual([]);
 
     const limits = { heapBytes: 1024, totalBytes: 1024 };
     const memory = async () => ({ limits, isNearlyExhausted: () => true });
-    expect(await restore(1, { memory, ...forced })).toMatchObject(saying(false, /do not fit into the/));
+    expect(await restore(1, { memory, ...forced })).toMatchObject(
+      saying(false, /do not fit into the/),
+    );
   },
 );
 
