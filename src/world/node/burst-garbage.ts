@@ -4,6 +4,7 @@
  * buffers of sockets and TLS, because later blocks lie above them.
  */
 
+import { residentBytes } from '../resident-memory.ts';
 import { beginShrinking } from './engine.ts';
 import { trimAllocator } from './system-calls.ts';
 
@@ -32,7 +33,7 @@ const THIS_PROCESS: TrimmedProcess = {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1_000;
   },
-  residentBytes: () => process.memoryUsage.rss(),
+  residentBytes,
   beginShrinking,
   trimAllocator,
 };
