@@ -1,7 +1,7 @@
 /**
  * Goal: with ACLs and default policy `deny`, Envoys work with tokens that have only the documented
  * rights. A service in dc1 calls one in dc2 through two sidecars and two mesh gateways. An Envoy
- * whose token lacks a right, or is deleted, gets no further configuration.
+ * whose token lacks a right gets no configuration, and one whose token is deleted loses its listeners.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -203,11 +203,9 @@ test.skipIf(envoy === null)('Envoys need exactly their rights', { timeout: LIMIT
   await prints(wrong, `lacks permission 'service:write' on "web"`);
   await killProgram(wrong);
 
-  // As in Consul, a stream is checked when its proxy gets a new configuration, and every 5 minutes.
   await ask(1, 'DELETE', `acl/token/${ofEnvoy.AccessorID}`, ROOT);
-  await put(1, 'config', { Kind: 'service-intentions', Name: 'web', Sources });
   await prints(sidecar, 'ACL not found');
-  await until('a call with the last configuration', STEP_LIMIT_MS, passes);
+  await until('a refused call', STEP_LIMIT_MS, async () => !(await passes()));
   const refused = agents.flatMap(({ lines }) => lines).filter((line) => line.includes('refuses'));
   expect(refused).toEqual([]);
 });
