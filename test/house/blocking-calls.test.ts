@@ -97,6 +97,11 @@ const EXCEPTIONS: readonly Exception[] = [
   [node('child-processes'), /^(spawn|readFileSync)$/, 'starts this program; reads /proc'],
   [node('pipes'), /^spawn$/, 'starts /bin/sh and /bin/cat, wherever programs are run'],
   [node('descriptors'), /^spawn$/, 'starts /bin/sh once, on systems without /proc'],
+  [
+    node('windows-secrets'),
+    /^(spawn|userInfo)$/,
+    'starts icacls on Windows, where only commands run',
+  ],
   [node('process-family'), /^spawn$/, 'starts ps, in the command lock'],
   [node('process-groups'), /^spawn$/, 'starts /bin/sh, once for each child process'],
   [

@@ -128,13 +128,16 @@ export class ManualHosts {
   async #repeatUntilShown(step: CommandStep): Promise<void> {
     const end = Date.now() + PROMISE_MS;
     const wantedCode = Number(/# exits with (\d+)$/.exec(step.commands)?.[1] ?? 0);
+    // A removal works only once, so the output of its first try says what is wrong.
+    let first: readonly string[] | undefined;
     for (;;) {
       const { lines, ended } = this.#start(step, step.commands);
       const { code } = await ended;
       const missing = unmet({ ...step, shows: step.shows.map((line) => this.#here(line)) }, lines);
       if (code === wantedCode && missing.length === 0) return this.#transcribe(step, lines);
+      first ??= lines;
       if (step.shows.length === 0 || Date.now() > end) {
-        const what = `exit ${code}, missing ${JSON.stringify(missing)}`;
+        const what = `exit ${code}, missing ${JSON.stringify(missing)}, at first ${JSON.stringify(first)}`;
         throw failure(step, what, [...this.#logOf(step.host), ...lines]);
       }
       await pause(RETRY_MS);
