@@ -21,7 +21,7 @@ let end: ProcessEnd = {
   now: (code) => process.exit(code),
   // The event of a failed write comes after its callback, and may change the exit code.
   afterOutput: (code) =>
-    void process.stdout.write('', () => setImmediate(() => process.exit(code))),
+    void process.stdout.write('', () => queueMicrotask(() => process.exit(code))),
 };
 
 let findOutputFailure = writeFilesWhole(process.stdout);
