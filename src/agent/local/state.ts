@@ -9,6 +9,7 @@ import { goDurationText } from '../../base/go/duration.ts';
 import { LayeredMap, type MapDraft } from '../../base/layered-map.ts';
 import { sameValue } from '../../base/same-value.ts';
 import { NS_PER_MS } from '../../base/time.ts';
+import { isTakenPortOutput } from '../../model/catalog/check-words.ts';
 import { HealthCheck } from '../../model/catalog/health-check.ts';
 import { aliasResults } from './alias.ts';
 import { effectiveService } from './central-settings.ts';
@@ -295,7 +296,9 @@ function withOwnResults(state: LocalState, results: readonly CheckResult[]): Loc
     const looksSame = check.Status === status && check.Output === output;
     if (looksSame && local.isAssumed === isAssumed && local.isBlind === isBlind) continue;
     checks ??= LayeredMap.over(state.checks);
-    const onlyOutput = check.Status === status && entry.sync !== 'pending';
+    // A taken port has another remedy than a closed one, so `status` must not learn of it minutes later.
+    const hasSameCause = isTakenPortOutput(check.Output) === isTakenPortOutput(output);
+    const onlyOutput = check.Status === status && hasSameCause && entry.sync !== 'pending';
     const changed = onlyOutput ? 'output waits' : 'pending';
     checks.set(id, {
       ...entry,
