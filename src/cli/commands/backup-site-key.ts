@@ -34,7 +34,7 @@ export function siteKeyCommand(world: World): Command {
     explanation: `
 Run it on the computer that has the group's key, as "backup how-to-restore"
 prints it, and give the spare host only FILE. That opens the backups that the
-site has made so far, and no others. SOURCE is written as for "start -restore".`,
+site has made so far, and no others. Write SOURCE as for "start -restore".`,
     examples: [
       '-recovery-key=shops.key -datacenter=shop-2 -signer=c20178db5b2818558ed95cfe7a31b6d4 hq@hq.example.com:8443 shop-2.key',
     ],

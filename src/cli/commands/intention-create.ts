@@ -48,9 +48,9 @@ the destination db, the token needs this rule, which a service identity lacks:
 
     service "db" { policy = "read" intentions = "write" }
 
-A denial for a name that nothing has is refused. If a caller of that name stays
-allowed, as in a site, the denial is stored, and the exit code is 2. -ahead
-accepts both. A place that does not answer never blocks a denial.
+A denial for a name that nothing has is refused. If a caller of that name
+stays allowed, as in a site, the denial is stored, and the exit code is 2.
+-ahead accepts both. A place that does not answer never blocks a denial.
 
 To change an existing intention, add -replace. "mobius intention delete"
 removes one, and leaves the decision to one with * or to the default.`,
