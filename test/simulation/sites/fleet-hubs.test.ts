@@ -39,12 +39,12 @@ test('the files of two hubs both have a service db', LONG, async () => {
   expect(await listCallers()).toEqual(['reports', 'shop-1']);
   await scene.reaches(shop, 15_432, hub);
 
-  const deny = (caller: string) =>
-    fleet.succeed(`intention create -datacenter=west -replace -deny ${caller} db`);
-  const ofAnybody = await deny('*');
-  expect(ofAnybody).toContain('calls still pass from till in shop-1 to db');
-  expect(ofAnybody).not.toContain('no such call');
-  expect(await deny('till@shop-1')).toContain('till in shop-1 loses db.');
+  const deny = (caller: string) => `intention create -datacenter=west -replace -deny ${caller} db`;
+  const ofAnybody = await scene.run(hub, deny('*'));
+  expect(ofAnybody.exit).toBe(2);
+  expect(ofAnybody.text).toContain('calls still pass from till in shop-1 to db');
+  expect(ofAnybody.text).not.toContain('no such call');
+  expect(await fleet.succeed(deny('till@shop-1'))).toContain('till in shop-1 loses db.');
   await scene.eventually(async () => expect(await scene.call(shop, 15_432)).toBe(''));
 });
 
