@@ -160,9 +160,15 @@ async function startBalancer({ simulation }: SiteScene) {
     }
   };
   await simulation.settle(
-    network.listenTcp({ address, port }, (near) =>
-      near.listen({ data: (hello) => pass(near, hello) }),
-    ),
+    network.listenTcp({ address, port }, (near) => {
+      // The network may deliver the ClientHello in pieces. The header of its record has the length.
+      let hello = Buffer.alloc(0);
+      const data = (piece: Uint8Array): void => {
+        hello = Buffer.concat([hello, piece]);
+        if (hello.length >= 5 && hello.length >= 5 + hello.readUInt16BE(3)) pass(near, hello);
+      };
+      near.listen({ data });
+    }),
   );
   return settings;
 }
