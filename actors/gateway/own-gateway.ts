@@ -132,7 +132,7 @@ function trustIn(
   readProgress?: () => LogProgress | undefined,
 ): TrustReport {
   const { plan, tls, managed } = base;
-  // The tunnels are the path to the primary, so only what the own datacenter has withdrawn closes them.
+  // Tunnels stay open if this server lacks the primary's withdrawals, since it fetches those through them.
   const lack = base.rights?.ofGroup.lack();
   if (lack !== undefined) return { problem: behindText(lack), isCopy: own.isCopy() };
   try {

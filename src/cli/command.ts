@@ -125,7 +125,7 @@ interface Described {
   readonly parameters: string;
   /** In a command without arguments: the flag that a user has probably left out before a stray word. */
   readonly flagOfStrays?: string;
-  /** What to tell a user who has given a stray word, in place of the usual advice. */
+  /** Replaces the usual advice in the error for an unexpected argument. */
   readonly strayAdvice?: string;
   /** Needed if there can be more than one argument. */
   readonly argumentKind?: ArgumentKind;

@@ -133,7 +133,7 @@ export interface LocalService {
   readonly fileTags?: readonly string[];
   /** Set by `expose` and `reach`. No other registration can make the agent open a port. */
   readonly runBy?: 'agent';
-  /** Set if such a port runs with the token of the user who has opened it. It then ends with that token. */
+  /** Set if the port runs with a user's token. The port closes when that token is deleted. */
   readonly isOfUser?: true;
 }
 
