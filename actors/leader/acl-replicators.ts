@@ -14,7 +14,15 @@ import {
   REPLICATED_ROLES,
   REPLICATED_TOKENS,
 } from '../../src/federation/replication/acl.ts';
-import { replicationWrites } from '../../src/federation/replication/acl-writes.ts';
+import {
+  hasAllLinks,
+  type Linking,
+  waitForLinks,
+} from '../../src/federation/replication/acl-links.ts';
+import {
+  type RowsToWrite,
+  replicationWrites,
+} from '../../src/federation/replication/acl-writes.ts';
 import { reasonOf } from '../../src/rpc/errors.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { RaftApply } from '../../src/state/fsm/raft-apply.ts';
@@ -57,7 +65,7 @@ export function aclReplicators(
   ];
 }
 
-type Version = { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
+type Version = Linking & { readonly ModifyIndex: number; readonly Hash: Uint8Array | null };
 
 function createAclReplicatorActor<Listed extends Version, Row extends Version>(
   deps: AclReplicatorDeps,
@@ -98,12 +106,21 @@ async function apply<Listed extends Version, Row extends Version>(
   const whole = await trying(`failed to retrieve ACL ${kind.one} updates`, async () =>
     changed.length === 0 ? [] : kind.whole(primaryOf(deps), changed, signal),
   );
-  const writes = replicationWrites(kind, { gone, changed: whole, local });
-  await trying(`Failed to apply ${kind.one} changes`, () =>
-    writeInTurn(writes, { clock: deps.clock, signal }, ({ type, codec, request }) =>
-      deps.raftApply(type, codec, request),
-    ),
+  const write = (rows: RowsToWrite<Row>) =>
+    trying(`Failed to apply ${kind.one} changes`, () =>
+      writeInTurn(replicationWrites(kind, rows), { clock: deps.clock, signal }, (one) =>
+        deps.raftApply(one.type, one.codec, one.request),
+      ),
+    );
+  // A change of an existing row may withdraw a right, and so waits for nothing.
+  const [view, existing] = [deps.store.view(), new Set(local.map(kind.id))];
+  const { ready = [], early = [] } = Object.groupBy(whole, (row) =>
+    existing.has(kind.id(row)) || hasAllLinks(view, row) ? 'ready' : 'early',
   );
+  await write({ gone, changed: ready, local });
+  if (early.length === 0) return;
+  await waitForLinks(deps, early, signal);
+  await write({ gone: [], changed: early, local: [] });
 }
 
 async function trying<Result>(what: string, work: () => Promise<Result>): Promise<Result> {

@@ -1,7 +1,7 @@
 /**
  * The three kinds of ACL objects that secondaries replicate from the primary datacenter, as data,
- * and how differences are written. Links between them may be broken for a moment, because the kinds
- * do not wait for each other.
+ * and how differences are written. Each kind is copied by itself, so links between them may be broken
+ * for a moment, except those of a new object (`acl-links.ts`).
  */
 
 import { HIDDEN_SECRET, RESERVED_PREFIX } from '../../acl/builtin.ts';

@@ -1,6 +1,7 @@
 /** A secondary datacenter becomes a copy of its primary, and deletes nothing without consent. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
+import { StoreTokens } from '../../../src/acl/store-tokens.ts';
 import {
   ACLPolicy,
   ACLPolicyBatchSetRequest,
@@ -8,6 +9,7 @@ import {
   ACLToken,
 } from '../../../src/model/acl/acl.ts';
 import {
+  ACLPolicyDeleteRequest,
   ACLPolicySetRequest,
   ACLRoleSetRequest,
   ACLTokenDeleteRequest,
@@ -55,6 +57,68 @@ function setToken(at: AclDatacenter, fields: Partial<ACLToken>, Token = ROOT) {
   const request = ACLTokenSetRequest.of({ ACLToken: ACLToken.of(fields), Create: true, Token });
   return simulation.settle(at.rpc.call(method.ACL_TOKEN_SET, request));
 }
+
+async function setRole(Name: string, Policies: ACLRole['Policies']) {
+  const request = ACLRoleSetRequest.of({ Role: ACLRole.of({ Name, Policies }), Token: ROOT });
+  return simulation.settle(primary.rpc.call(method.ACL_ROLE_SET, request));
+}
+
+describe('a new token', () => {
+  /** Uses up the rounds that the replicator of policies may begin without a pause. */
+  async function delayPolicies(rounds: number): Promise<void> {
+    for (let round = 0; round < rounds; round += 1) {
+      await setPolicy(primary, { Name: `busy-${round}` });
+      await simulation.run(100);
+    }
+  }
+
+  beforeEach(async () => {
+    secondary.lead();
+    await simulation.run(10_000);
+  });
+
+  const CASES = [0, 4, 5, 6, 9].flatMap((rounds) =>
+    (['policy', 'role'] as const).map((link) => ({ rounds, link })),
+  );
+
+  it.for(CASES)(
+    'has the rights of its new $link after $rounds rounds',
+    async ({ rounds, link }) => {
+      await delayPolicies(rounds);
+      const { ID } = await setPolicy(primary, { Name: 'ops', Rules: 'operator = "read"' });
+      const Policies = [{ ID, Name: '' }];
+      const { SecretID } = await setToken(
+        primary,
+        link === 'policy'
+          ? { Policies }
+          : { Roles: [{ ID: (await setRole('people', Policies)).ID, Name: '' }] },
+      );
+      for (let step = 0; step < 300 && !secrets(secondary).includes(SecretID); step += 1)
+        await simulation.run(5);
+      const { world, fsm, name: datacenter } = secondary;
+      const options = { store: fsm.store, clock: world.clock, datacenter };
+      const rights = new StoreTokens({ ...options, defaultPolicy: 'deny' }).resolve(SecretID);
+      expect(rights.allows('operator:read')).toBe(true);
+    },
+  );
+
+  it('waits only two seconds for a policy that is deleted before it arrives', async () => {
+    const old = await setToken(primary, {});
+    await delayPolicies(6);
+    const { ID } = await setPolicy(primary, { Name: 'fleeting' });
+    const made = await setToken(primary, { Policies: [{ ID, Name: '' }] });
+    const gone = ACLTokenDeleteRequest.of({ TokenID: old.AccessorID, Token: ROOT });
+    await simulation.settle(primary.rpc.call(method.ACL_TOKEN_DELETE, gone));
+    await simulation.run(100);
+    const removal = ACLPolicyDeleteRequest.of({ PolicyID: ID, Token: ROOT });
+    await simulation.settle(primary.rpc.call(method.ACL_POLICY_DELETE, removal));
+    await simulation.run(200);
+    expect(secrets(secondary)).not.toContain(made.SecretID);
+    await simulation.run(2000);
+    expect(secrets(secondary)).not.toContain(old.SecretID);
+    expect(secrets(secondary)).toContain(made.SecretID);
+  });
+});
 
 describe('a new secondary', () => {
   it('has the state of the primary at once, and each change soon after', async () => {
