@@ -33,7 +33,6 @@ import { INTENTION_FIELDS, type Intention } from '../intention-fields.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
 import { mistakeIn } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
-import { checkPerson } from '../person-check.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 import { intentionCreateCommand } from './intention-create.ts';
 import { describeIntention, findIntention, sentSource, sidesOf } from './intention-names.ts';
@@ -129,8 +128,7 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
       'source-type': 'consul',
     }),
   );
-  const answer = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
-  const Allowed = (await checkPerson(api, parseCaller(source), destination)) ?? answer.Allowed;
+  const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(`${formatted(flags, CHECKED, { Allowed }, Allowed ? 'Allowed' : 'Denied')}\n`);
   if (Allowed) terminal.err(await unexportedNote(api, parseCaller(source), destination));
   const mistake = await mistakeIn(api, flags.rest);

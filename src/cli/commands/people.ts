@@ -28,6 +28,7 @@ import {
   findGuestServices,
   listGuestSites,
 } from '../guest-access.ts';
+import { describeIdleGrants } from '../guest-doubts.ts';
 import { formatted, jsonForm } from '../json-output.ts';
 import { fetchLoginLine } from '../laptop/line.ts';
 import { peopleLineCommand } from './people-line.ts';
@@ -188,6 +189,7 @@ async function invite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   terminal.err(
     `Give that line to ${Name}, and to nobody else. It works once, and the access ends at ${EndsAt}.\n`,
   );
+  terminal.err(await describeIdleGrants(api, { Groups, Reads }));
   return 0;
 }
 

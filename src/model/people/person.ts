@@ -44,9 +44,11 @@ export function toPersonCaller(name: string, groups: readonly string[] | null, P
 }
 
 export function readsSite(person: ACLPerson | null | undefined, site: string): boolean {
-  return (person?.Reads ?? []).some((pattern) =>
-    pattern.endsWith('*') ? site.startsWith(pattern.slice(0, -1)) : site === pattern,
-  );
+  return (person?.Reads ?? []).some((pattern) => matchesSite(pattern, site));
+}
+
+export function matchesSite(pattern: string, site: string): boolean {
+  return pattern.endsWith('*') ? site.startsWith(pattern.slice(0, -1)) : site === pattern;
 }
 
 /** Two records give the same rights if these texts are equal. */

@@ -82,6 +82,8 @@ test('commands take the spellings of people, and answer truly', LONG, async () =
   expect.soft(await check('guest:bob wiki')).toBe(0);
   expect.soft(await check('-datacenter=clinic guest:bob@hub xray')).toBe(0);
   expect.soft(await check('guest:cy wiki')).toBe(1);
+  const route = '/v1/connect/intentions/check?source=guest:bob&destination=wiki';
+  expect.soft(await scene.json(scene.hub, 'GET', route)).toEqual({ Allowed: true });
   expect.soft(await check('person:ann@example.com payroll')).toBe(1);
   expect.soft(await run('intention check person:ann@example.com wiki')).toEqual({
     exit: 2,
@@ -105,6 +107,12 @@ test('commands take the spellings of people, and answer truly', LONG, async () =
   }
   expect.soft((await run('people revoke bob')).text).toContain('mobius people remove');
   expect.soft((await run('people list')).exit).toBe(0);
+  await succeed('intention create -datacenter=clinic people:nurses@hub xray');
+  const invite = (flags: string) => succeed(`people invite -for=1h ${flags} ed`);
+  expect.soft(await invite('-group=it,nurses -read=clin*')).not.toContain('Warning');
+  const mistyped = await invite('-group=nurse -read=clinik');
+  expect.soft(mistyped).toContain('no intention names people:nurse. Did you mean "nurses"?');
+  expect.soft(mistyped).toContain('-read=clinik matches no site. Did you mean "clinic"?');
   expect.soft((await run('people invite -for=2d -group=it di')).text).toContain('-for=48h');
   await scene.json(scene.hub, 'POST', '/v1/people/invite', { Name: 'di', ForMs: 60_000 });
   expect

@@ -37,6 +37,7 @@ import {
   peerCallerIn,
   writePeerIntention,
 } from './peer-intentions.ts';
+import { isOnePerson, isPersonAllowed } from './person-intentions.ts';
 
 const NOT_FOUND = 'Intention not found';
 const NAMESPACE = 'default';
@@ -314,9 +315,11 @@ async function check(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   const { foreign, ...names } = namesOf(http);
   refuseForeign(foreign, { source: 'source namespace', destination: 'destination namespace' });
   const caller = await peerCallerIn(http, context);
-  if (caller !== undefined) {
-    const call = { caller, destination: names.DestinationName };
-    return jsonAnswer(decisionJson.text({ Allowed: await isPeerCallAllowed(http, context, call) }));
+  const local = { Name: names.SourceName, Peer: '' };
+  const call = { caller: caller ?? local, destination: names.DestinationName };
+  if (caller !== undefined || isOnePerson(local)) {
+    const decide = isOnePerson(call.caller) ? isPersonAllowed : isPeerCallAllowed;
+    return jsonAnswer(decisionJson.text({ Allowed: await decide(http, context, call) }));
   }
   const request = IntentionQueryRequest.of({
     ...written(http, context),

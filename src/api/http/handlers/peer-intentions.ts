@@ -70,13 +70,13 @@ export function exactAmong(
 }
 
 /** The intentions to the destination. Rejects for a caller `NAME@DATACENTER`, which none can name. */
-async function intentionsTo(http: HttpRequest, context: HttpContext, call: PeerCall) {
+export async function intentionsTo(http: HttpRequest, context: HttpContext, call: PeerCall) {
   const { rpc } = context;
   const { Peer } = call.caller;
   const request = IntentionQueryRequest.of({ ...written(http, context), ...matchOf(call) });
   const all = (await rpc.call(INTENTION_MATCH, request, http.signal)).Matches?.[0] ?? [];
   // A peer may have the name of a datacenter, and so may the hub of the site that `?dc=` names.
-  if (all.some(({ SourcePeer }) => SourcePeer.toLowerCase() === Peer)) return all;
+  if (Peer === '' || all.some(({ SourcePeer }) => SourcePeer.toLowerCase() === Peer)) return all;
   if (Peer === request.Datacenter.toLowerCase()) throw callerInDatacenter(Peer);
   const datacenters = await rpc.call(CATALOG_LIST_DATACENTERS, DCSpecificRequest.zero());
   if (datacenters?.includes(Peer) && datacenters.includes(request.Datacenter)) {
