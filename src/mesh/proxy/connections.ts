@@ -45,7 +45,7 @@ import { calledParty, inboundOwner } from './owners.ts';
 import { PageGuard } from './page-guard.ts';
 import { peekHello } from './peek-hello.ts';
 import type { ServiceEnd } from './service-end.ts';
-import type { ListenerSettings, UpstreamSettings } from './settings.ts';
+import { type ListenerSettings, type UpstreamSettings, withSlack } from './settings.ts';
 import { SharedCall } from './shared/call.ts';
 import type { SharedCaller, SharedCallers, Terms } from './shared/callers.ts';
 import { type PeerCall, PeerShares } from './shared/peer-shares.ts';
@@ -334,7 +334,7 @@ export class ProxyConnections {
       identity: identity.leaf,
       clientCertificate: 'require',
       minVersion: MIN_VERSION,
-      handshakeTimeoutMs,
+      handshakeTimeoutMs: shared ? withSlack(handshakeTimeoutMs) : handshakeTimeoutMs,
       closeNotify: 'required',
       ...(shared && { alpn: [shared] }),
     });

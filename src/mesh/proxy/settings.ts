@@ -14,6 +14,7 @@ import {
 } from '../../model/catalog/own-sidecar.ts';
 import { splitOffers } from '../../model/fleet/offers.ts';
 import { ipFamily } from '../../model/ip.ts';
+import { SLACK } from '../../wire/tunnel/pace.ts';
 import { Settings } from '../xds/settings.ts';
 import type { PortPages } from './browser-requests.ts';
 import { envoySettings } from './needs-envoy.ts';
@@ -25,6 +26,11 @@ export const UPSTREAM_CONNECT_TIMEOUT_MS = 10_000;
 export const UPSTREAM_HOST = '127.0.0.1';
 export const IPV6_LOOPBACK = '::1';
 const ANY_ADDRESS = '0.0.0.0';
+
+/** A built-in sidecar that dials waits longer on a full line. So does the other end, unless it was given a short limit. */
+export function withSlack(handshakeTimeoutMs: number): number {
+  return handshakeTimeoutMs + (handshakeTimeoutMs < HANDSHAKE_TIMEOUT_MS ? 0 : SLACK.maxMs);
+}
 
 /** The listener for other services, which must present a certificate. */
 export interface InboundSettings {

@@ -30,7 +30,9 @@ const LATE_MARGIN = 1.5;
 const UNUSED_TICKS_MAX = 4;
 
 /** A full queue drops packets, and one that is dropped twice arrives after about seven round trips. */
-const SLACK = { roundTrips: 8, maxMs: 30_000 } as const;
+export const SLACK = { roundTrips: 8, maxMs: 30_000 } as const;
+/** No empty line is slower, not even over a satellite. A connection that began on a full line has never seen less. */
+const EMPTY_LINE_MS_MAX = 1_000;
 /** A queue drains after its losses, and fills again. So its length is remembered for this long, unless it is empty. */
 const PEAK_MS = 60_000;
 /** A delay below this is no sign of a full line, and every limit of silence allows for it. */
@@ -110,7 +112,11 @@ export class Pace {
   get latestRoundTripMs(): number | undefined {
     if (this.#baseMs === undefined || this.#toldSlackMs === 0)
       return this.#baseMs && this.#latestMs;
-    return this.#baseMs + USUAL_DELAY_MS + this.#toldSlackMs / SLACK.roundTrips;
+    return (
+      Math.min(this.#baseMs, EMPTY_LINE_MS_MAX) +
+      USUAL_DELAY_MS +
+      this.#toldSlackMs / SLACK.roundTrips
+    );
   }
 
   /**
@@ -132,7 +138,8 @@ export class Pace {
   }
 
   #slackFor(roundTripMs: number): number {
-    const queueMs = roundTripMs - (this.#baseMs ?? roundTripMs) - USUAL_DELAY_MS;
+    const emptyMs = Math.min(this.#baseMs ?? roundTripMs, EMPTY_LINE_MS_MAX);
+    const queueMs = roundTripMs - emptyMs - USUAL_DELAY_MS;
     return Math.min(Math.max(SLACK.roundTrips * queueMs, 0), SLACK.maxMs);
   }
 

@@ -14,9 +14,8 @@ useSynchronousZlib();
 
 const LONG = { timeout: 600_000 };
 
-test('a first call waits for a full line, and not for a dead one', {
-  timeout: 600_000,
-}, async () => {
+/** The ports 9001 and 9002 of the shop have made no call yet. */
+async function start() {
   const scene = await SiteScene.of(1);
   const { simulation, hub } = scene;
   const shop = await scene.site('shop');
@@ -37,7 +36,11 @@ test('a first call waits for a full line, and not for a dead one', {
     return outcome === true;
   };
   const delay = (ms: number) => simulation.network.link('shop-1', 'hub-1', { latencyMs: [ms, ms] });
+  return { simulation, isAnswered, delay };
+}
 
+test('a first call waits for a full line, and not for a dead one', LONG, async () => {
+  const { simulation, isAnswered, delay } = await start();
   for (const ms of [250, 500, 1_000, 2_000, 3_000]) {
     delay(ms);
     for (const _ of [1, 2, 3]) expect(await isAnswered(15_432), `${ms} ms`).toBe(true);
@@ -54,6 +57,32 @@ test('a first call waits for a full line, and not for a dead one', {
   expect(await isAnswered(9002)).toBe(false);
   // Its first dial has 5 s, and a resting link needs 2.5 s to fall silent.
   expect(simulation.nowMs - beganMs).toBeLessThan(8 * SECOND_MS);
+});
+
+test('a connection that was dialed on a full line knows that the line is full', LONG, async () => {
+  const { simulation, isAnswered, delay } = await start();
+  for (const ms of [350, 700, 1_400, 2_800, 5_500]) {
+    delay(ms);
+    for (const _ of [1, 2, 3]) expect(await isAnswered(15_432), `${ms} ms`).toBe(true);
+  }
+  // A connection is replaced after ten minutes and 100 calls, unless its line is full.
+  const untilMs = simulation.nowMs + 22 * MINUTE_MS;
+  expect(await isAnswered(9001)).toBe(true);
+  for (let call = 2; simulation.nowMs < untilMs; call += 1) {
+    const beganMs = simulation.nowMs;
+    expect(await isAnswered(9001), `call ${call}`).toBe(true);
+    expect(simulation.nowMs - beganMs, `call ${call}`).toBeLessThan(12 * SECOND_MS);
+  }
+});
+
+test('a call takes its old connection if the dial of a new one fails', LONG, async () => {
+  const { simulation, isAnswered, delay } = await start();
+  delay(20);
+  for (let call = 0; call < 100; call += 1) expect(await isAnswered(9001)).toBe(true);
+  await simulation.run(11 * MINUTE_MS);
+  // The line fills up while the call dials.
+  delay(1_400);
+  for (const call of [1, 2, 3]) expect(await isAnswered(9001), `call ${call}`).toBe(true);
 });
 
 test('a call on a long line waits until a silent tunnel is replaced', LONG, async () => {
