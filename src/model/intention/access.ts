@@ -5,7 +5,14 @@
  */
 
 import { namesPeople } from '../people/names.ts';
-import { type Caller, callerOf, callerText, coversCaller, defaultFor } from './caller.ts';
+import {
+  type Caller,
+  callerKey,
+  callerOf,
+  callerText,
+  coversCaller,
+  defaultFor,
+} from './caller.ts';
 
 const ANY = '*';
 
@@ -72,10 +79,6 @@ export interface AccessEffect {
 }
 
 const RANKS = { none: 0, some: 1, all: 2 };
-
-function callerKey({ Name, Peer }: Caller): string {
-  return `${Peer.toLowerCase()}/${Name}`;
-}
 
 /** Decides on a call in constant time, however many rules there are. */
 export class AccessIndex {

@@ -61,6 +61,11 @@ export function isSameCaller(
   return one.Name === other.Name && (one.Peer ?? '').toLowerCase() === other.Peer.toLowerCase();
 }
 
+/** A key for a map. Two callers have the same one if `isSameCaller` holds. */
+export function callerKey({ Name, Peer }: Caller): string {
+  return `${Peer.toLowerCase()}/${Name}`;
+}
+
 /** Whether an intention of `source` applies to `caller`. A `*` covers only the services of its own place. */
 export function coversCaller(source: Caller, caller: Caller): boolean {
   if (isSameCaller(source, caller)) return true;

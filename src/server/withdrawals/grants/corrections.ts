@@ -28,7 +28,7 @@ import { describeGrant } from '../../../model/fleet/devices.ts';
 import type { GroupList, Inventory } from '../../../model/fleet/keys.ts';
 import { objectKey } from '../../../model/fleet/objects.ts';
 import { addSuspended, withEnded } from '../../../model/fleet/suspensions.ts';
-import { callerText, isSameCaller, parseCaller } from '../../../model/intention/caller.ts';
+import { callerKey, callerText, parseCaller } from '../../../model/intention/caller.ts';
 import { endOfIntention } from '../../../model/intention/expiry.ts';
 import { ServiceIntentions, SourceIntention } from '../../../model/intention/intention.ts';
 import type { Withdrawal, WithdrawalKind } from '../../../model/withdrawals/withdrawal.ts';
@@ -248,9 +248,8 @@ class Search {
   #findIntentions(): readonly EntryCorrection[] {
     const { reader, hasGlobals } = this.#state;
     if (!hasGlobals) return [];
-    const rules = new Map<string, (readonly [Withdrawal, readonly string[]])[]>();
-    for (const [entry, [service = '', ...caller]] of this.#named('intention', readMeshId(reader)))
-      rules.set(service, [...(rules.get(service) ?? []), [entry, caller]]);
+    const named = this.#named('intention', readMeshId(reader));
+    const rules = Map.groupBy(named, ([, [service = '']]) => service);
     const stored =
       this.#removals.size === 0 ? [] : configEntries(reader, SERVICE_INTENTIONS).result;
     const services = new Set([...rules.keys(), ...stored.map(({ Name }) => Name)]);
@@ -273,13 +272,15 @@ class Search {
       this.#withhold(entry, `the ${what} ${caller} => ${service}`, `${caller}:${service}`);
       this.#noteEnded(source.Peer, objectKey({ kind: 'intentions', name: service }), caller);
     };
-    let sources = (config.Sources ?? []).filter((source) => {
+    const kept = (config.Sources ?? []).filter((source) => {
       const removal = source.Action === 'deny' ? undefined : this.#findRemoval(source.Peer);
       if (removal) withhold(removal, source, 'intention');
       return removal === undefined;
     });
-    for (const [entry, [Name = '', Peer = '']] of rules) {
-      const known = sources.find((one) => isSameCaller(one, { Name, Peer }));
+    const sources = Map.groupBy(kept, callerKey);
+    for (const [entry, [, Name = '', Peer = '']] of rules) {
+      const key = callerKey({ Name, Peer });
+      const [known, ...twins] = sources.get(key) ?? [];
       const rule = this.#readRule(entry, service);
       const isSame = sameValue(
         [known?.Action, known?.Permissions],
@@ -296,13 +297,12 @@ class Search {
         source,
         rule === undefined ? 'intention' : (REPLACEMENTS[rule.Action] ?? 'rules of'),
       );
-      sources = [...sources.filter((one) => one !== known), ...(rule ? [source] : [])];
+      sources.set(key, rule ? [...twins, source] : twins);
     }
     if (this.#withheld.length === count) return [];
     // An entry cannot mix intentions that have an ID with others.
-    const Sources = sources.every(({ LegacyID }) => LegacyID !== '')
-      ? sources
-      : withoutIds(sources);
+    const all = [...sources.values()].flat();
+    const Sources = all.every(({ LegacyID }) => LegacyID !== '') ? all : withoutIds(all);
     const body = Sources.length === 0 ? null : encode(ServiceIntentions, { ...config, Sources });
     return [correctEntry(before, body)];
   }
