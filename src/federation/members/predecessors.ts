@@ -16,12 +16,19 @@ import {
 } from '../secrets/shared-secrets.ts';
 import { readLedger } from '../withdrawals/ledger.ts';
 
-/** The CA certificates of the other datacenters that have taken over a name, by that name. */
-export function readSuccessors(reader: StoreReader, own: string): ReadonlyMap<string, string> {
-  const names = readLedger(reader, 'datacenter').result.map(({ Name }) => Name);
-  if (names.length === 0) return new Map();
-  const trusted = [...trustedAuthorities(reader, own)];
-  return new Map(trusted.filter(([name]) => name !== own && names.includes(name)));
+/**
+ * The other datacenters that have taken over a name, each with the pins of its present CA and of its first
+ * one. The present CA is replicated, and may arrive before its rotation is announced.
+ */
+export function readSuccessors(reader: StoreReader, own: string) {
+  const entries = readLedger(reader, 'datacenter').result.filter(({ Name }) => Name !== own);
+  const trusted = entries.length === 0 ? undefined : trustedAuthorities(reader, own);
+  return entries.flatMap(({ Name: name, Detail: firstPin }) => {
+    const caPem = trusted?.get(name);
+    return caPem === undefined
+      ? []
+      : { name, pins: [pinOf(caPem), ...(firstPin ? [firstPin] : [])] };
+  });
 }
 
 /**
@@ -33,13 +40,13 @@ export function findPredecessorBan(
   own: { readonly datacenter: string; readonly facts: SharedSecrets },
   { dnsNames, rootFingerprint = '' }: PeerCertificate,
 ): string | undefined {
-  for (const [name, caPem] of readSuccessors(reader, own.datacenter)) {
+  for (const { name, pins } of readSuccessors(reader, own.datacenter)) {
     if (!dnsNames.some((one) => one.toLowerCase() === `server.${name}.${DOMAIN}`)) continue;
     const { authority } =
       secretsOfDatacenter(merged(own.facts, sharedSecretsIn(reader)), name) ?? {};
     const announced = authority ? [pinOf(authority.certPem), ...authority.former] : [];
     // What was announced under this name before the successor's first rotation is the predecessor's.
-    const roots = announced.includes(pinOf(caPem)) ? announced : [pinOf(caPem)];
+    const roots = pins.some((pin) => announced.includes(pin)) ? [...pins, ...announced] : pins;
     if (!roots.includes(rootFingerprint))
       return `the certificate is from a former datacenter ${name}`;
   }

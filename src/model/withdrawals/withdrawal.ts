@@ -37,7 +37,10 @@ export const Withdrawal = struct(
     UntilMs: u64,
     /** Whether an operator has given the right back. Such an entry overrules an earlier one. */
     IsRevived: bool,
-    /** For an intention or an ACL object: what has replaced it, in base64; empty if there is none. */
+    /**
+     * For an intention or an ACL object: what has replaced it, in base64; empty if there is none. For a
+     * datacenter: the pin of its successor's first CA.
+     */
     Detail: str,
   },
   { omitEmpty: ['Detail'] },

@@ -14,6 +14,7 @@ import {
   createEndorser,
   endorse,
   isAuthorityOf,
+  pinOf,
   signAgent,
   spkiOf,
 } from '../../federation/joining/authority.ts';
@@ -76,7 +77,7 @@ export async function redeemInvitation(
     const used = { node: request.Node, keyHash: hashOf(spki) };
     if (record.kind === 'site')
       return { Grant: await siteGrant(host, record, used, spki), Refusal: '' };
-    await bind(host, record, used, spki);
+    await bind(host, record, used, { spki, authorityPem: request.Authority });
     const own =
       record.kind === 'datacenter'
         ? await datacenterGrant(host, request)
@@ -127,7 +128,13 @@ function provenKey({ kind, name }: InvitationRecord, request: RedeemRequest): Bu
   throw new JoinRefusal(`the CA of a new datacenter must be limited to the names of ${name}`);
 }
 
-async function bind(host: Host, record: InvitationRecord, used: User, spki: Buffer) {
+/** What the caller has proved to hold. Only a datacenter has a CA. */
+interface Proven {
+  readonly spki: Buffer;
+  readonly authorityPem: string;
+}
+
+async function bind(host: Host, record: InvitationRecord, used: User, proven: Proven) {
   const { deps } = host;
   const { id, kind, name } = record;
   const refused = (why: string) => new JoinRefusal(`the invitation ${why}; ${ASK_AGAIN}`);
@@ -143,12 +150,12 @@ async function bind(host: Host, record: InvitationRecord, used: User, spki: Buff
   if (record.used !== undefined) return;
   if (isForNode(kind)) {
     const gossipKeys = () => [Buffer.from(host.gossipKey(), 'base64')];
-    await endFormerHolder({ ...deps, gossipKeys }, name, spki, belongingsOf(deps, name));
+    await endFormerHolder({ ...deps, gossipKeys }, name, proven.spki, belongingsOf(deps, name));
   }
   if (kind !== 'site') await deleteFormerTokens(deps, record);
   if (kind === 'datacenter') {
     await deleteFormerPermits(deps, name);
-    await endFormerCertificates(deps, name);
+    await endFormerCertificates(deps, name, proven.authorityPem);
   }
   await storeInvitation(deps.raftApply, { ...record, used });
   deps.log.info('invitation used', { id, kind, name, node: used.node });
@@ -214,11 +221,12 @@ async function deleteFormerPermits(deps: JoinDeps, datacenter: string) {
  * Sidecars refuse a removed datacenter by its name, which is about to be valid again. The removed one
  * may still run, and can sign for as long as its intermediate certificate lasts.
  */
-async function endFormerCertificates(deps: JoinDeps, Name: string) {
+async function endFormerCertificates(deps: JoinDeps, Name: string, successorPem: string) {
   const view = deps.store.view();
   if (!charterIn(view).Removed.includes(Name) || !storesOwnRows(deps)) return;
   const removal = { Kind: 'datacenter', Name, is: 'withdrawn', UntilMs: END_OF_TIME_MS } as const;
-  await recordWithdrawals(deps.raftApply, view, makeEntries(deps, [removal]));
+  const entries = makeEntries(deps, [{ ...removal, Detail: pinOf(successorPem) }]);
+  await recordWithdrawals(deps.raftApply, view, entries);
 }
 
 /**

@@ -10,7 +10,7 @@ useRepeatableSignatures();
 useSynchronousZlib();
 
 test('its connections outlast a rotation', { timeout: 600_000 }, async () => {
-  const scene = await RotationScene.of(1, ['east-1', 'west-1']);
+  const scene = await RotationScene.of(1, ['east-1', 'west-1', 'north-1']);
   const [east, { simulation, token }] = [scene.host('east-1'), scene];
   await scene.json(east, 'PUT', `${PATH}/remove?name=west`);
   scene.host('west-1').kill();
@@ -19,22 +19,28 @@ test('its connections outlast a rotation', { timeout: 600_000 }, async () => {
   await west.join(await east.invite(token, 'name=west'));
   await east.until(token, '/v1/catalog/nodes?dc=west', (text) => text.includes('west-2'));
   await west.until(token, '/v1/catalog/nodes?dc=east');
+  await west.until(token, '/v1/catalog/nodes?dc=north');
+  // The third datacenter then replicates the new CA before the successor has announced it there.
+  simulation.network.link('west-2', 'north-1', { latencyMs: [200, 400] });
 
   let isOver = false;
   const failures: string[] = [];
-  const write = async (): Promise<void> => {
+  const write = async (dc: string): Promise<void> => {
     while (!isOver) {
-      const { status, text } = await west.request(token, 'PUT', '/v1/kv/count?dc=east', '1');
+      const { status, text } = await west.request(token, 'PUT', `/v1/kv/count?dc=${dc}`, '1');
       if (status !== 200) failures.push(text);
       await new Promise<void>((resolve) => west.host.world.clock.setTimeout(() => resolve(), 100));
     }
   };
-  const waiting = west.request(token, 'GET', '/v1/kv/?keys&dc=east&index=999999&wait=100s');
-  const writing = write();
+  const waiting = ['east', 'north'].map((dc) =>
+    west.request(token, 'GET', `/v1/kv/?keys&dc=${dc}&index=999999&wait=100s`),
+  );
+  const writing = Promise.all(['east', 'north', 'north', 'north'].map(write));
   await scene.rotate(east, 'parts=agent-ca');
   await simulation.run(10 * SECOND_MS);
   isOver = true;
   await simulation.settle(writing);
   expect(failures).toEqual([]);
-  expect((await simulation.settle(waiting, 200 * SECOND_MS)).status).toBe(200);
+  const answers = await simulation.settle(Promise.all(waiting), 200 * SECOND_MS);
+  expect(answers.map(({ status }) => status)).toEqual([200, 200]);
 });
