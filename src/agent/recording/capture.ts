@@ -7,8 +7,10 @@
  */
 
 import type { AnyStateNode } from 'xstate';
+import { sameValue } from '../../base/same-value.ts';
 import type { LogLine } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
+import { countCrowdRows, type LogicLike } from './crowd.ts';
 import { isNews, withoutRounds } from './rounds.ts';
 import { enteredStates, FOUND_AT_PING, isFailure, Loop, type Routine } from './routine.ts';
 
@@ -39,7 +41,7 @@ export interface ActorLike {
   readonly sessionId: string;
   readonly systemId?: string | undefined;
   readonly _parent?: ActorLike | undefined;
-  readonly logic?: { readonly id?: string };
+  readonly logic?: LogicLike;
   readonly src?: unknown;
   getSnapshot(): SnapshotLike | undefined;
 }
@@ -65,6 +67,8 @@ export interface Tracked {
   isBehind: boolean;
   /** Whether any of its entries was news. Otherwise its end is none either. */
   hasNews: boolean;
+  /** The counts of its crowd at the last sample. */
+  crowd?: ReturnType<typeof countCrowdRows>;
 }
 
 /** `at` is the monotonic clock. */
@@ -108,6 +112,13 @@ interface RouteCount {
   readonly from: string;
   readonly to: string;
   count: number;
+}
+
+/** Counts the crowd of an actor again, and says whether the counts have changed, as when a member has failed. */
+function recount(tracked: Tracked, { context }: SnapshotLike): boolean {
+  const before = tracked.crowd;
+  tracked.crowd = countCrowdRows(tracked.actor.logic, context);
+  return !sameValue(tracked.crowd, before);
 }
 
 export class Capture {
@@ -205,7 +216,8 @@ export class Capture {
       const snapshot = actor.getSnapshot();
       if (snapshot === undefined || snapshot === tracked.queued) continue;
       if (snapshot.status !== 'active') this.ended(actor, snapshot, '');
-      else if (tracked.isBehind) this.#offer('news', tracked, snapshot, '');
+      else if (recount(tracked, snapshot) || tracked.isBehind)
+        this.#offer('news', tracked, snapshot, '');
       else if (this.#offer('routine', tracked, snapshot, '')) changed.push(tracked);
     }
     // They go to the end of the table, so that the other members of a large pool come next.

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../../world/world.ts';
 import type { Captured, Tracked } from './capture.ts';
+import { countCrowdRows } from './crowd.ts';
 import { type Declaration, declarationOf, declaredFields, plainValue } from './declared.ts';
 import {
   type Entry,
@@ -124,7 +125,9 @@ export class Encoder {
     const { id, machine = '' } = tracked;
     // The value of a machine consists of the names of its states.
     const value = (snapshot.value ?? null) as Recorded;
-    const context = this.#fields(snapshot.context, this.#declarations.contexts[machine]);
+    const declared = this.#fields(snapshot.context, this.#declarations.contexts[machine]);
+    const crowd = countCrowdRows(tracked.actor.logic, snapshot.context);
+    const context = crowd ? { crowd, ...declared } : declared;
     const [valueText, contextText] = [JSON.stringify(value), JSON.stringify(context)];
     const before = this.#written.get(id);
     const actor = { ...(before?.actor ?? identityOf(tracked)), value, context };

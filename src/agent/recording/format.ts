@@ -33,6 +33,7 @@ export interface RecordedActor {
   readonly parent?: number;
   readonly machine?: string;
   readonly value?: Recorded;
+  /** Its declared fields, and in `crowd` the counts of `countCrowdRows`. */
   readonly context?: RecordedFields;
 }
 

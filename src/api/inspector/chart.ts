@@ -1,6 +1,7 @@
 /** Converts a state machine to data: in words for our drawings, and as JSON for other tools. */
 
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { crowdOf } from '../../agent/recording/crowd.ts';
 import type { Chart, ChartState, ChartTransition } from './stream.ts';
 import { conditionWords, durationWords, eventWords, wordsOf } from './words.ts';
 
@@ -19,18 +20,6 @@ export function chartOf(machine: AnyStateMachine): Chart {
       crowd: { machine: crowd.machine, title: crowd.title, isTable: crowd.count !== undefined },
     }),
   };
-}
-
-/** What a machine says in `meta.crowd` about the many things that each follow another chart. */
-interface Crowd {
-  readonly machine: string;
-  readonly title: string;
-  /** For things that are rows in the context, not actors: their number in each state, by its key. */
-  readonly count?: (context: unknown) => Readonly<Record<string, number>>;
-}
-
-export function crowdOf(machine: AnyStateMachine | null): Crowd | undefined {
-  return machine?.root.meta?.crowd;
 }
 
 /** The cause that the chart names in `meta.cause`. It labels the arrow in place of event and guard. */

@@ -1,9 +1,10 @@
 /** Computes what has changed since a viewer's last batch, as objects to send. */
 
 import type { AnyStateMachine } from 'xstate';
+import { countCrowdRows, crowdOf } from '../../agent/recording/crowd.ts';
 import type { Declaration } from '../../agent/recording/declared.ts';
 import { boundedFields, boundedJson, CONTEXT_BOUNDS, EVENT_BOUNDS } from './bounded-json.ts';
-import { configJson, crowdOf, pathOf } from './chart.ts';
+import { configJson, pathOf } from './chart.ts';
 import {
   type ActorLike,
   type ActorRecord,
@@ -252,11 +253,9 @@ function eventJson(event: { readonly type: string }, safe: SafeFields): MessageS
 }
 
 function censusOf({ actor, machine, ended = {} }: ActorRecord): Census | undefined {
-  const crowd = crowdOf(machine);
   const context = actor.getSnapshot()?.context;
-  if (crowd === undefined || context === undefined) return undefined;
-  const rows = Object.entries(crowd.count?.(context) ?? {});
-  const counts = Object.fromEntries(rows.map(([key, n]) => [`${crowd.machine}.${key}`, n]));
+  if (crowdOf(machine) === undefined || context === undefined) return undefined;
+  const counts = countCrowdRows(machine, context);
   return { type: '@mobius.census', sessionId: actor.sessionId, counts: { ...counts, ...ended } };
 }
 

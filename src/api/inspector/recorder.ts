@@ -11,10 +11,11 @@ import {
   type InspectionEvent,
   StateMachine,
 } from 'xstate';
+import { crowdOf } from '../../agent/recording/crowd.ts';
 import { type Declaration, declarationOf } from '../../agent/recording/declared.ts';
 import type { Declarations } from '../../agent/recording/encoder.ts';
 import { enteredStates, isFailure, Loop, type Routine } from '../../agent/recording/routine.ts';
-import { crowdOf, namedCause, pathOf } from './chart.ts';
+import { namedCause, pathOf } from './chart.ts';
 import type { RouteLine } from './stream.ts';
 
 /**

@@ -1,10 +1,12 @@
 // Goal: on the demo's page, a visitor stops a leader or a gateway, and sees the others react.
 // MOBIUS_PAGE_PICTURES=FOLDER saves pictures; `election.png` is the one of the README.
 
+import { globSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { SAMPLE_EVERY_MS } from '../../../src/agent/recording/flight-recorder.ts';
 import { CONCERNS } from '../../../src/api/inspector/concerns.ts';
-import { skipLoudly } from '../program.ts';
+import { killProgram, pause, skipLoudly, startProgram, until } from '../program.ts';
 import { CHROMIUM, startBrowser, takePicture, WAIT } from './browser.ts';
 import {
   type InspectedDemo,
@@ -128,4 +130,36 @@ describe.skipIf(CHROMIUM === undefined)('a demo with three servers in each datac
     await showConcerns();
     await expect.poll(() => serversIn('role: follower'), WAIT).toContain(leader);
   }, 150_000);
+
+  it('shows an election in the recording of its winner as it does live, with the counts of gossip', async () => {
+    await showConcerns();
+    await expect.poll(() => serversIn('leader › leading'), WAIT).toHaveLength(1);
+    const [leader = ''] = await serversIn('leader › leading');
+    await press('dc2', 'Stop the leader');
+    await expect.poll(() => serversIn('not connected'), WAIT).toEqual([leader]);
+    await expect.poll(() => serversIn('leader › leading'), WAIT).toHaveLength(1);
+    const [heir = ''] = await serversIn('leader › leading');
+    const gossipOf = (tab: Page) =>
+      tab.locator(`[data-concern^="${heir}"][data-concern$=" gossip.wan"]`).innerText();
+    await expect.poll(() => gossipOf(page), { timeout: 150_000 }).toContain('5 alive, 1 dead');
+
+    const folders = globSync(`${demo.folder}/*/data/${heir}`);
+    // The recorder counts the members at this interval, and then writes within a second.
+    await pause(SAMPLE_EVERY_MS + 1_000);
+    const program = startProgram(['inspect', '-print', ...folders]);
+    onTestFinished(() => killProgram(program));
+    const url = () => /http:\S+/.exec(program.lines.join('\n'))?.[0];
+    await until('the address', 60_000, () => url() !== undefined);
+    const { page: recorded, faults: ofRecording } = await openInspector(browser, url() ?? '');
+    await show(recorded, 'concerns', '[data-drawn="story routes"]');
+    await takePicture(recorded, 'recorded-concerns');
+    expect(await gossipOf(recorded)).toContain('5 alive, 1 dead');
+    await recorded.locator('.incident', { hasText: 'raft: pre-candidate' }).first().waitFor();
+    await recorded.locator(`[data-concern^="${heir}"][data-concern$=" raft"] a`).click();
+    await recorded
+      .locator(`path.marked[data-arrow="${ROLE}.candidate → ${ROLE}.leader"]`)
+      .waitFor(ATTACHED);
+    await takePicture(recorded, 'recorded-election');
+    expect(ofRecording).toEqual([]);
+  }, 300_000);
 });

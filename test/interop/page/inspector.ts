@@ -19,6 +19,8 @@ export interface InspectedDemo {
   /** The address of the page that shows all processes. */
   readonly url: string;
   readonly program: Program;
+  /** Each server's data directory is somewhere below it. */
+  readonly folder: string;
   stop(): Promise<void>;
 }
 
@@ -45,7 +47,7 @@ export async function startInspectedDemo(servers = 1): Promise<InspectedDemo> {
     throw new Error(`the demo did not start:\n${program.lines.join('\n')}`, { cause: error });
   }
   const [, url = ''] = /Its actors: +(\S+)/.exec(program.lines.join('\n')) ?? [];
-  return { url, program, stop };
+  return { url, program, folder: folder.path, stop };
 }
 
 export async function openInspector(browser: Browser, url: string): Promise<Tab> {

@@ -21,7 +21,7 @@ export function crowdChart(model: ProcessModel, chart: Chart | undefined): Chart
 
 /**
  * The number in each state of the crowd's chart, by the state's ID; for a final state, the number
- * that have ended there. A recording has neither these totals nor the rows of tables.
+ * that have ended there. A recording lacks these totals.
  */
 export function countCrowd(model: ProcessModel, owner: KnownActor): ReadonlyMap<string, number> {
   const { crowd } = model.chartOf(owner) ?? {};

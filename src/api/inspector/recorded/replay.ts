@@ -236,7 +236,11 @@ function newsOf(actor: Standing): readonly ForPage[] {
       }),
     ),
   ];
-  const { strategy, intensity, recentRestarts, view } = context;
+  const { strategy, intensity, recentRestarts, view, crowd } = context;
+  if (crowd) {
+    const counts = Object.entries(crowd).map(([state, count]) => [state, Number(count)]);
+    news.push({ type: '@mobius.census', sessionId, counts: Object.fromEntries(counts) });
+  }
   if (machine !== 'supervisor' || !Array.isArray(view)) return news;
   const children = view.filter((child): child is SupervisedChild => typeof child?.id === 'string');
   const numbers = { intensity: Number(intensity), recentRestarts: Number(recentRestarts) };
