@@ -22,8 +22,8 @@ import { proxyLoginBy } from '../gateway/proxy-login.ts';
 import { handleOf } from '../handles.ts';
 import { callCollectorParts } from '../leader/call-collector.ts';
 import { changeRequester } from '../server/record-owner.ts';
+import { siteLinesDuty } from '../sites/site-lines.ts';
 import type { SiteLinkDeps } from '../sites/site-link.ts';
-import { siteOutagesDuty } from '../sites/site-outages.ts';
 import { createSitesActor } from '../sites/sites.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
@@ -121,7 +121,11 @@ export function siteParts(
     },
   });
   base.warnings.derive('unknown-sites', port.listWarnings, 'leader');
-  const outages = siteOutagesDuty({ ...common, raftApply, log: base.log.child('site-outages') });
-  const duties = [child('sites', logic), collector.duty, outages, ...moveDuties(base, rpc, given)];
+  const lines = siteLinesDuty({
+    ...{ ...common, raftApply, log: base.log.child('site-lines') },
+    roundTrips: () => views.roundTrips,
+    publish: base.own('roundTrips'),
+  });
+  const duties = [child('sites', logic), collector.duty, lines, ...moveDuties(base, rpc, given)];
   return { duties, port };
 }

@@ -190,6 +190,7 @@ export function statusSources(
 export function overviewDeps({ views, bus, world: { clock } }: Foundation, changes: ChangeLog) {
   const fetches = new RepeatedFetches(clock);
   const overview: OverviewViews = {
+    roundTrips: () => views.roundTrips,
     keepsFetching: (node) => fetches.isRepeating(node),
     lan: () => views.lan,
     wan: () => views.wan,

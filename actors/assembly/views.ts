@@ -12,6 +12,7 @@ import { NO_PATHS, type PathsView } from '../../src/federation/paths/view.ts';
 import type { Fault } from '../../src/federation/problems/found.ts';
 import type { PrimaryConflict } from '../../src/federation/replication/conflict.ts';
 import { type Copies, NO_COPIES } from '../../src/federation/replication/copies.ts';
+import type { RoundTripsView } from '../../src/federation/sites/round-trips.ts';
 import type { SiteLinksView } from '../../src/federation/sites/view.ts';
 import type { SidecarState } from '../../src/mesh/own/registrations.ts';
 import type { CoordinatesView, MembersView } from '../../src/model/cluster/member.ts';
@@ -88,6 +89,8 @@ export interface AgentViews {
   readonly sharedKeys: SharingView;
   /** `sites`: the links to untrusted sites, or to the hub; empty on a follower. */
   readonly siteLinks: SiteLinksView;
+  /** `site-lines`: the past of those links, for the times at which this server has led. */
+  readonly roundTrips: RoundTripsView;
   /** `server-certificate`: from the CA of the mesh, for peers. */
   readonly serverIdentity: Concealed<TlsIdentity> | undefined;
   /** `foreign-authorities`: the conflicts that no gossip tag shows. */
@@ -129,6 +132,7 @@ export const INITIAL_VIEWS: AgentViews = {
   peerings: new Map(),
   sharedKeys: { sources: new Map(), unreached: new Map() },
   siteLinks: new Map(),
+  roundTrips: new Map(),
   serverIdentity: undefined,
   foreignConflicts: [],
 };

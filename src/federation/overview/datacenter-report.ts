@@ -31,6 +31,7 @@ import { timeText } from '../links/faults.ts';
 import { isOrdered, rankOf } from '../problems/consequences.ts';
 import { found as foundProblem } from '../problems/found.ts';
 import { hasTrait } from '../problems/table.ts';
+import type { RoundTripsView } from '../sites/round-trips.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import { readDecisions } from '../status/decisions.ts';
 import type { GatheredPart } from '../status/gather.ts';
@@ -83,6 +84,7 @@ export interface OverviewViews {
   peerings(): ReadonlyMap<string, PeerStream>;
   keptReports(): ReadonlyMap<string, LastReports>;
   siteLinks(): SiteLinksView;
+  roundTrips(): RoundTripsView;
   /** Whether this member asks for its secrets again and again, and so runs. */
   keepsFetching?(node: string): boolean;
   /** When this server was started, on the monotonic clock. */

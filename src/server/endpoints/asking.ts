@@ -21,7 +21,7 @@ export const RUNS_CONSUL = 'it runs Consul';
 export interface MonitoringDeps extends ReadDeps, Needs<'status' | 'rpc' | 'acls' | 'lanMembers'> {
   /** Absent: these methods are not served. */
   readonly monitoring?: { readonly metrics: Metrics; readonly load: LoadMeter };
-  readonly overview?: Pick<OverviewViews, 'lan' | 'startedMs'>;
+  readonly overview?: Pick<OverviewViews, 'lan' | 'startedMs' | 'roundTrips'>;
 }
 
 /** A reply, or why there is none. */

@@ -37,6 +37,7 @@ import {
   SERVER_LIMIT_MS,
 } from './asking.ts';
 import { lineEndpoints } from './lines.ts';
+import { roundTripEndpoints } from './round-trips.ts';
 
 export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod[] {
   const { status, monitoring, clock, datacenter } = deps;
@@ -45,6 +46,7 @@ export function monitoringEndpoints(deps: MonitoringDeps): readonly ServedMethod
   const asking: Asking = { ...deps, status, ask: createAskSparingConsul(deps) };
   return [
     ...lineEndpoints(asking, metrics),
+    ...roundTripEndpoints(asking),
     serve(method.OPERATOR_SERVER_LOAD, () => {
       const tokens = deps.acls && deps.store.view();
       const members = deps.lanMembers?.() ?? [];

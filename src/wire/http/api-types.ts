@@ -210,6 +210,7 @@ export interface Operations {
   'PUT /v1/operator/federation/retire-address': { values: { dc?: Text; address?: Text; force?: Flag }; body: null; reply: Schemas['Retirement'] };
   'PUT /v1/operator/federation/rotate': { values: { dc?: Text; parts?: Text; datacenters?: Text; plan?: Flag }; body: null; reply: Schemas['RotationPlan'] };
   'GET /v1/operator/federation/rotation': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['RotationProgress'] };
+  'GET /v1/operator/federation/round-trips': { values: { dc?: Text; name?: Text }; body: null; reply: Schemas['RoundTrips'] };
   'PUT /v1/operator/federation/site-agent': { values: { dc?: Text; node?: Text; verb?: Text; target?: Text; tail?: Text }; body: null; reply: null };
   'GET /v1/operator/federation/sites': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['SiteStatus'])[] };
   'GET /v1/operator/keyring': { values: { 'relay-factor'?: Whole; 'local-only'?: Text }; body: null; reply: readonly (Readonly<{ WAN: boolean; Datacenter: string; Segment: string; Messages?: Readonly<Record<string, string>> | null; Keys: Readonly<Record<string, number>> | null; PrimaryKeys: Readonly<Record<string, number>> | null; NumNodes: number; Error?: string }>)[] };
@@ -452,6 +453,7 @@ export interface Schemas {
   KeyringArgsInput: Readonly<{ Key?: string | null; Token?: string | null; RelayFactor?: number | null; LocalOnly?: boolean | null }>;
   LeastRequestConfig: Readonly<{ ChoiceCount?: number }>;
   LineCost: Readonly<{ Calls: number; Backups: number; Upkeep: number; Since: string }>;
+  LinePeriod: Readonly<{ AtMs: number; LongestMs: number; WasOffline: boolean }>;
   LineTimes: Readonly<{ RoundTripMs: number; UsualMs: number; Reconnections: number }>;
   LinkStatus: Readonly<{ To: string; State: string; Node: string; Server?: string; Via?: string; Way?: string; Relays?: readonly (string)[] | null; RoundTripMs: number | null; LastSuccess?: string; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
   ListedPerson: Readonly<{ Name: string; Caller: string; Method: string; Groups: readonly (string)[] | null; Reads: readonly (string)[] | null; EndsAt: string; LeftMs: number; AccessorID: string; Since: string }>;
@@ -537,6 +539,7 @@ export interface Schemas {
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
   RotationPlan: Readonly<{ Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; NotReplaced: readonly (string)[] | null; Progress: Schemas['RotationProgress'] | null; ManagementToken: string }>;
   RotationProgress: Readonly<{ ID: string; Phase: string; Parts: readonly (string)[] | null; Datacenters: readonly (string)[] | null; Waiting: string; Absent: readonly (string)[] | null; NotReplaced: readonly (string)[] | null }>;
+  RoundTrips: Readonly<{ PeriodMs: number; Periods: readonly (Schemas['LinePeriod'])[] | null; Gaps: readonly (string)[] | null }>;
   SeenCaller: Readonly<{ Caller: string; From: string }>;
   ServerStatus: Readonly<{ Node: string; Status: string; Connection?: string; Vote?: string; ClockOffsetSeconds?: number | null }>;
   ServiceAddress: Readonly<{ Address: string; Port: number }>;
@@ -598,7 +601,7 @@ export interface Schemas {
   UpstreamOfAgent: Readonly<{ DestinationType: string; DestinationNamespace?: string; DestinationPartition?: string; DestinationPeer?: string; DestinationName: string; DestinationPort?: string; Datacenter?: string; LocalBindAddress?: string; LocalBindPort: number; LocalBindSocketPath?: string; LocalBindSocketMode?: string; Config?: Readonly<Record<string, unknown>> | null; MeshGateway: Schemas['MeshGatewayConfigOfAgent']; CentrallyConfigured?: boolean }>;
   UpstreamStored: Readonly<{ DestinationType: string; DestinationNamespace?: string; DestinationPartition?: string; DestinationPeer?: string; DestinationName: string; DestinationPort?: string; Datacenter: string; LocalBindAddress?: string; LocalBindPort: number; LocalBindSocketPath?: string; LocalBindSocketMode?: string; Config?: Readonly<Record<string, unknown>> | null; MeshGateway: Schemas['MeshGatewayConfigStored']; CentrallyConfigured?: boolean }>;
   WatchInput: Readonly<{ ID?: string | null; Path?: string | null; Index?: number | null }>;
-  WatchRequestInput: Readonly<{ Watches?: readonly (Schemas['WatchInput'] | null)[] | null }>;
+  WatchRequestInput: Readonly<{ Watches?: readonly (Schemas['WatchInput'] | null)[] | null; Rights?: boolean | null }>;
   Weights: Readonly<{ Passing: number; Warning: number }>;
   WeightsInput: Readonly<{ Passing?: number | null; Warning?: number | null }>;
   WeightsOfAgent: Readonly<{ Passing: number; Warning: number }>;

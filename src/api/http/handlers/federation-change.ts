@@ -7,18 +7,19 @@ import {
   ChangeRequest,
 } from '../../../model/federation/federation-change.ts';
 import { PlaceLine } from '../../../model/federation/line.ts';
+import { RoundTrips } from '../../../model/federation/round-trips.ts';
 import { SiteStatus } from '../../../model/federation/site.ts';
 import { list } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import * as method from '../../../rpc/methods/federation-change.ts';
-import { LINE_LIST } from '../../../rpc/methods/lines.ts';
+import { LINE_LIST, ROUND_TRIPS } from '../../../rpc/methods/lines.ts';
 import { SITE_LIST } from '../../../rpc/methods/sites.ts';
 import type { HttpContext } from '../context.ts';
 import { type HttpAnswer, type HttpRequest, jsonAnswer, prefixedBadRequest } from '../message.ts';
 import { routesOf } from '../operation.ts';
 import { written } from '../options.ts';
 import { DC, flag, text } from '../parameters.ts';
-import { ask } from '../plain-operations.ts';
+import { ask, call, given } from '../plain-operations.ts';
 import { isBeyondLink } from '../site-scope.ts';
 
 export const CONFLICT = 409;
@@ -84,6 +85,13 @@ export const FEDERATION_CHANGE_ROUTES = routesOf({
     says: 'Lists the bytes on the line of each site and spoke; there, only those of its own line.',
     rpc: LINE_LIST,
     reply: list(jsonOf(PlaceLine)),
+  }),
+  'GET /v1/operator/federation/round-trips': call({
+    says: "Lists the round trips and outages of a site's line in the last 7 days. `dc` is its hub.",
+    parameters: { name: text('The site; at a site, its hub.') },
+    rpc: ROUND_TRIPS,
+    fields: ({ http }) => ({ Name: given(http.query.get('name') ?? '', 'name of the site') }),
+    reply: jsonOf(RoundTrips),
   }),
   'GET /v1/operator/federation/progress': ask({
     says: 'Shows how far a promotion or a removal has come.',

@@ -14,9 +14,9 @@ const LATE_MS = 5_000;
 /** A late read is given up after this. */
 const GIVE_UP_MS = 30_000;
 const POLL_MS = 2_000;
-/** For the routes that send a query to every member, or dial other datacenters. */
+/** For the routes that send a query to every member or server, or dial other datacenters. */
 const COSTLY_POLL_MS = 30_000;
-const COSTLY = /^\/v1\/(operator\/(keyring|federation\/lines)|federation\/explain)/;
+const COSTLY = /^\/v1\/(operator\/(keyring|federation\/(lines|round-trips))|federation\/explain)/;
 const RETRY_MS = [500, 4_000] as const;
 /** The pause after a change: this, or a multiple of the time that its line took. */
 const PAUSE_MS_MIN = 50;
