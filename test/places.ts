@@ -19,8 +19,8 @@ export const BEFORE_RELEASE = `
   mesh/envoy- mesh/gateway-setups mesh/mesh-across-datacenters mesh/pods mesh/transparent
   mesh/many-names mesh/vault-ca mesh/many-withdrawn
 
-  page/agreement page/changes page/fleet page/inspector page/page-proxies page/sites
-  page/web-page
+  page/agreement page/changes page/dialogs page/fleet page/inspector page/outages page/page-proxies
+  page/sites page/web-page
 
   programs/alert-rules-scraped programs/nomad programs/patroni programs/terraform- programs/traefik
   programs/vault

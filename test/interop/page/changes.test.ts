@@ -1,12 +1,13 @@
 // Goal: a login ends everywhere, and a dialog changes just what it shows, as its printed command does.
 
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { BUNDLE, skipLoudly, temporaryFolder } from '../program.ts';
 import { CHROMIUM, visit, WAIT } from './browser.ts';
-import { chooseFile, confirm, press, write } from './editing.ts';
+import { chooseFile, confirm, press, pressAt, write } from './editing.ts';
 import { PageLab } from './lab.ts';
 
 /** The time within which a withdrawn right ends. */
@@ -39,6 +40,23 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
     await promisify(execFile)('sh', ['-c', script], { env, cwd: folder.path });
   }
 
+  /** Opens a view with a new token that has only these rules. */
+  async function openWith(path: string, Rules: string, datacenter = 1) {
+    const made = async (kind: string, body: object) =>
+      JSON.parse(await lab.api('PUT', `/v1/acl/${kind}`, body));
+    const policy = await made('policy', { Name: randomUUID(), Rules });
+    const { SecretID } = await made('token', { Policies: [{ ID: policy.ID }] });
+    const known = () =>
+      fetch(`${lab.origin('management', datacenter)}/v1/acl/token/self`, {
+        headers: { 'X-Consul-Token': SecretID },
+      });
+    await expect.poll(async () => (await known()).ok, WAIT).toBe(true);
+    const page = await lab.open(path, 'anonymous', datacenter);
+    await page.evaluate(`localStorage.setItem('mobius.token', '${SecretID}')`);
+    await page.reload();
+    return { page, policy };
+  }
+
   describe('ends a login', () => {
     it('in all tabs, with their dialogs, when one logs out', async () => {
       await put('vault/code', 'sesame');
@@ -66,6 +84,45 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
         .poll(() => page.locator('main').innerText(), PROMISED)
         .not.toContain('1 different');
       await page.getByText('This token is unknown').waitFor();
+    });
+
+    it.each([
+      ['history?kind=key&name=till/pin', 'sesame', 1],
+      ['history?kind=key&name=till/pin', 'sesame', 2],
+      ['keys/till/?dc=dc1&compare=dc2', '1 different', 1],
+      ['operate/log', 'sesame', 1],
+    ])('for what its policy no longer allows: %s shows no %s in dc%i', async (path, text, dc) => {
+      await put('till/pin', 'sesame');
+      const rules = 'key_prefix "" { policy = "write" } agent_prefix "" { policy = "read" }';
+      const { page, policy } = await openWith(path, rules, dc);
+      await expect
+        .poll(async () => {
+          // The agent logs a request that fails with the status 500.
+          await expect(put('x?flags=sesame', '')).rejects.toThrow('500');
+          return page.locator('main').innerText();
+        }, WAIT)
+        .toContain(text);
+      await lab.api('PUT', `/v1/acl/policy/${policy.ID}`, { Name: policy.Name, Rules: '' });
+      await expect.poll(() => page.locator('main').innerText(), PROMISED).not.toContain(text);
+    });
+  });
+
+  describe('tells a weak token', () => {
+    it('beforehand that it may not undo or copy', async () => {
+      await put('notice/board', 'text');
+      const { page } = await openWith(
+        'history?kind=key&q=notice/',
+        'key_prefix "" { policy = "read" }',
+      );
+      await page.getByTitle('Needs key:write on "notice/board"').waitFor();
+      await pressAt(page, 'keys/notice/', 'Copy');
+      await page.getByLabel('To path').fill('copy');
+      await confirm(page, 'Review');
+      await dialogOf(page).getByTitle('Needs key:write on "copy/board"').waitFor();
+    });
+
+    it.each(['intentions', 'config'])('that an empty list of %s may hide rows', async (view) => {
+      await (await openWith(view, '')).page.getByText('only what your token may read').waitFor();
     });
   });
 
@@ -205,6 +262,17 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
       expect(await dialogOf(page).innerText()).not.toContain('theirs');
       await confirm(page, 'Create');
       expect(await lab.api('GET', '/v1/kv/free?raw')).toBe('mine');
+    });
+
+    it('to a refused form, and forgets that when the form changes', async () => {
+      await put('same/place', 'text');
+      const page = await lab.open('keys/same/');
+      await press(page, 'Copy');
+      await press(page, 'Review');
+      const refusal = dialogOf(page).getByText('Choose another path');
+      await refusal.waitFor();
+      await page.getByLabel('To path').fill('other');
+      await refusal.waitFor({ state: 'detached' });
     });
 
     it('to a save whose answer was lost', async () => {

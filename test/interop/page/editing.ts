@@ -2,10 +2,21 @@
 
 import { readFileSync } from 'node:fs';
 import type { Locator, Page } from 'playwright-core';
+import { visit } from './browser.ts';
 
 export function press(within: Page | Locator, name: string): Promise<void> {
   const named = { name, exact: true };
   return within.getByRole('button', named).or(within.getByRole('link', named)).first().click();
+}
+
+/** Opens a view, and presses these buttons or links in turn. */
+export async function pressAt(
+  page: Page,
+  path: string,
+  ...buttons: readonly string[]
+): Promise<void> {
+  await visit(page, path);
+  for (const button of buttons) await press(page, button);
 }
 
 /** Replaces the text of the editor, as by pasting. */

@@ -16,6 +16,8 @@ export interface ReadFailure {
 export interface WatchRequest {
   /** At most 256. */
   readonly Watches: readonly Watch[];
+  /** Asks for a `RightsLine` at the beginning, and whenever the rights of the token change. */
+  readonly Rights?: boolean;
 }
 
 export interface Watch {
@@ -31,6 +33,7 @@ export type WatchLine<Row = unknown, Value = unknown> =
   | RowsLine<Row>
   | ValueLine<Value>
   | FailureLine
+  | RightsLine
   | Heartbeat;
 
 /**
@@ -61,6 +64,12 @@ export interface ValueLine<Value = unknown> {
 export interface FailureLine {
   readonly ID: string;
   readonly Error: ReadFailure;
+}
+
+/** After another number, what a client has read without a watch may no longer be its to see. */
+export interface RightsLine {
+  /** Identifies the rights of the token at one agent process. It has no order. */
+  readonly Rights: number;
 }
 
 /** Sent first, and then after 5 s without another line. */

@@ -4,6 +4,7 @@ import { setMaxListeners } from 'node:events';
 import type { Authorizer } from '../../../acl/authorizer.ts';
 import { isAnonymous, isKnownCaller } from '../../../acl/known-caller.ts';
 import { parseGoDuration } from '../../../base/go/duration.ts';
+import { ObjectNumbers } from '../../../base/object-numbers.ts';
 import { shortened } from '../../../base/text/detached.ts';
 import { NS_PER_MS } from '../../../base/time.ts';
 import * as input from '../../../model/json/input.ts';
@@ -32,6 +33,7 @@ const HEARTBEAT_MS = 5_000;
 const HEARTBEAT = ['{}\n'];
 /** How often the token is resolved again. */
 const RIGHTS_MS = 1_000;
+const RIGHTS_NUMBERS = new ObjectNumbers();
 const WAIT_MS = { min: 1_000, usual: 60_000, max: 600_000 };
 
 const HEADERS = {
@@ -47,7 +49,7 @@ const watchInput = input.object(
   { name: 'Watch', unknown: 'refuse' },
 );
 const requestInput = input.object(
-  { Watches: input.list(watchInput) },
+  { Watches: input.list(watchInput), Rights: input.bool },
   { name: 'WatchRequest', unknown: 'refuse' },
 );
 
@@ -61,7 +63,7 @@ export function watchRoutes(all: AllRoutes) {
       reply: HEADERS['Content-Type'],
       writes: 'nothing',
       async handler(http, context): Promise<HttpAnswer> {
-        const { Watches } = await prefixedBody(http, requestInput);
+        const { Watches, Rights: namesRights } = await prefixedBody(http, requestInput);
         if (Watches === null) throw prefixedBadRequest('the body needs a list of "Watches"');
         const watches = checked({ Watches });
         http.hold?.(
@@ -93,6 +95,7 @@ export function watchRoutes(all: AllRoutes) {
           outbox,
           watches,
           holder,
+          namesRights,
           over: over.signal,
           end,
           ended,
@@ -146,6 +149,8 @@ interface Stream {
   readonly outbox: Outbox;
   readonly watches: readonly CheckedWatch[];
   readonly holder: WatchHolder;
+  /** Whether the client has asked for a `RightsLine`. */
+  readonly namesRights: boolean;
   readonly read: InnerRead;
   /** Aborted by `end`. */
   readonly over: AbortSignal;
@@ -188,6 +193,9 @@ async function followAll(parts: Stream): Promise<void> {
   while (!over.aborted) {
     if (context.acls !== undefined) {
       holder.hasToken = rights !== null && isKnownCaller(requestToken(http), rights);
+    }
+    if (parts.namesRights && rights !== null) {
+      void outbox.send([`${JSON.stringify({ Rights: RIGHTS_NUMBERS.of(rights) })}\n`]);
     }
     const round = new AbortController();
     setMaxListeners(WATCHES_PER_STREAM_MAX, round.signal);

@@ -15,6 +15,9 @@ import {
 /** The token that requests carry; empty for none. Only `login.ts` sets it. */
 export const token = signal('');
 
+/** Counts the changes of the token's rights, after which views read again. Only `stream.ts` sets it. */
+export const rightsVersion = signal(0);
+
 /** What stands before `/v1/`, such as `/consul` behind a proxy. Only `main.tsx` sets it. */
 export const apiPrefix = signal('');
 
@@ -88,6 +91,10 @@ export function send<Key extends OperationKey>(
   options?: RequestOptions<BodyOf<Key>>,
 ): Promise<ReplyOf<Key>> {
   return call(verbOf(key), targetOf(key, values), options);
+}
+
+export function isRefusal(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 403;
 }
 
 export function messageOf(error: unknown): string {

@@ -3,25 +3,33 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { type Place, placesOfClient } from '../../../../model/federation/place-kinds.ts';
 import { api, type Target, withQuery } from '../../../../wire/http/api.ts';
-import { ApiError, call, messageOf, token } from './client.ts';
+import { ApiError, call, messageOf, rightsVersion, token } from './client.ts';
 import { settings } from './settings.ts';
 import { follow, type Live, LOADING, stateOf } from './stream.ts';
 
 export type { Live };
 
 function useAll<Value>(paths: readonly string[]): readonly Live<Value>[] {
-  useLayoutEffect(() => {
-    const ends = paths.map(follow);
-    return () => {
-      for (const end of ends) end();
-    };
-  }, [paths.join('\n')]);
+  useFollowing(paths);
   return paths.map(stateOf) as Live<Value>[];
 }
 
 /** Follows a GET route; none for `undefined`. The rows of a list are in no particular order. */
 export function useLive<Value>(path: Target<Value> | undefined): Live<Value> {
   return useAll<Value>(path === undefined ? [] : [path])[0] ?? LOADING;
+}
+
+/**
+ * Keeps routes up to date without reading them. A view names here what its parts will need once other data
+ * have arrived, since each later watch opens the stream again, and makes the agent read all others once more.
+ */
+export function useFollowing(paths: readonly string[]): void {
+  useLayoutEffect(() => {
+    const ends = paths.map(follow);
+    return () => {
+      for (const end of ends) end();
+    };
+  }, [paths.join('\n')]);
 }
 
 /** All datacenters: that of the agent first, then by name. */
@@ -78,7 +86,7 @@ export function useInPlaces<Value>(
   return kept.parts;
 }
 
-/** Reads a GET route once, and again after `reload`, with another token or another `version`. */
+/** Reads a GET route once, and again after `reload`, with other rights or another `version`. */
 export function useRead<Value>(
   path: Target<Value> | undefined,
   version = '',
@@ -103,7 +111,7 @@ export function useRead<Value>(
       },
     );
     return () => stop.abort();
-  }, [asked, round]);
+  }, [asked, round, rightsVersion.value]);
   const state = got?.asked === asked ? got.state : LOADING;
   return { ...state, reload: () => setRound((before) => before + 1) };
 }

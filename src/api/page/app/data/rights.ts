@@ -1,12 +1,12 @@
 /** What the token may do, so that buttons can follow it. Questions of one moment share a request. */
 
 import { type Signal, signal } from '@preact/signals';
-import { send, token } from './client.ts';
+import { rightsVersion, send, token } from './client.ts';
 import { settings } from './settings.ts';
 
 /** The limit of `/v1/internal/acl/authorize`. */
-const QUESTIONS_MAX = 64;
-/** Policies change, so an answer is asked for again after this time. */
+export const QUESTIONS_MAX = 64;
+/** The agent does not learn of every change in another datacenter, so an answer is asked for again after this time. */
 const FRESH_MS = 15_000;
 const ANSWERS_MAX = 2_000;
 
@@ -23,6 +23,8 @@ interface Answer {
   /** `undefined` without an answer. */
   readonly allowed: Signal<boolean | undefined>;
   askedAt: number;
+  /** The `rightsVersion` at that time. */
+  version: number;
 }
 
 const answers = new Map<string, Answer>();
@@ -45,10 +47,16 @@ function answerOn(right: Right): boolean | undefined {
   if (!settings.acls) return true;
   const key = JSON.stringify([token.value, right.resource, right.access, right.name, right.dc]);
   if (answers.size > ANSWERS_MAX) answers.clear();
-  const answer = answers.get(key) ?? { right, allowed: signal<boolean | undefined>(), askedAt: 0 };
+  const answer = answers.get(key) ?? {
+    right,
+    allowed: signal<boolean | undefined>(),
+    askedAt: 0,
+    version: 0,
+  };
   answers.set(key, answer);
-  if (Date.now() - answer.askedAt > FRESH_MS) {
-    answer.askedAt = Date.now();
+  const version = rightsVersion.value;
+  if (Date.now() - answer.askedAt > FRESH_MS || answer.version !== version) {
+    Object.assign(answer, { askedAt: Date.now(), version });
     if (waiting.push(answer) === 1) queueMicrotask(askWaiting);
   }
   return answer.allowed.value;
@@ -57,6 +65,13 @@ function answerOn(right: Right): boolean | undefined {
 /** What it takes to admit a machine or a site, and to remove one. */
 export function rightsOverMembers(dc?: string): readonly Right[] {
   return ['operator', 'acl'].map((resource) => ({ resource, access: 'write', ...(dc && { dc }) }));
+}
+
+/** What it takes to write a config entry. */
+export function rightToWrite(kind: string, name: string): Right {
+  if (kind === 'service-intentions') return { resource: 'intention', access: 'write', name };
+  if (kind.startsWith('service-')) return { resource: 'service', access: 'write', name };
+  return { resource: 'mesh', access: 'write' };
 }
 
 /** `key:write on "a/b"` */

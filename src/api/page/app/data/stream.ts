@@ -3,9 +3,9 @@
 import { batch, effect, type Signal, signal } from '@preact/signals';
 import { createActor, fromCallback } from 'xstate';
 import { api } from '../../../../wire/http/api.ts';
-import type { FailureLine, RowsLine, ValueLine } from '../../../http/watch/protocol.ts';
+import type { FailureLine, RightsLine, RowsLine, ValueLine } from '../../../http/watch/protocol.ts';
 import { connectionMachine } from '../charts/connection.ts';
-import { ApiError, messageOf, request, token } from './client.ts';
+import { ApiError, messageOf, request, rightsVersion, token } from './client.ts';
 import { sendLogin } from './login.ts';
 import { isVisible, mayStream } from './windows.ts';
 
@@ -80,6 +80,14 @@ function doubtToken(refusal: string): void {
   if (refusal.includes('ACL not found')) sendLogin({ type: 'token.doubted' });
 }
 
+/** The agent's number for the rights of the token; `undefined` until it has named one. */
+let rights: number | undefined;
+
+function noteRights(number: number): void {
+  if (rights !== undefined && rights !== number) rightsVersion.value += 1;
+  rights = number;
+}
+
 function apply(watch: Watch, line: Line): void {
   const before = watch.state.peek();
   if ('Error' in line) {
@@ -114,7 +122,10 @@ async function read(
 ): Promise<'ended' | 'complete'> {
   const byId = new Map(used.map((watch) => [watch.id, watch]));
   const Watches = used.map(({ id, path, index }) => ({ ID: id, Path: path, Index: index }));
-  const { body } = await request('POST', api('POST /v1/watch'), { json: { Watches }, signal });
+  const { body } = await request('POST', api('POST /v1/watch'), {
+    json: { Watches, Rights: true },
+    signal,
+  });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   const unheard = new Set(byId.keys());
   let begun = '';
@@ -127,7 +138,11 @@ async function read(
     begun = (end === 0 ? begun : '') + piece.value.slice(end);
     batch(() => {
       for (const text of lines) {
-        const line: Line = JSON.parse(text || '{}');
+        const line: Line | RightsLine = JSON.parse(text || '{}');
+        if ('Rights' in line) {
+          noteRights(line.Rights);
+          continue;
+        }
         // A heartbeat has no ID.
         const watch = byId.get(line.ID);
         if (watch !== undefined) apply(watch, line);
@@ -185,6 +200,7 @@ export function startStream(): void {
   // What one token has read is not shown to another.
   effect(() => {
     void token.value;
+    rights = undefined;
     for (const watch of watches.values()) {
       watch.index = undefined;
       watch.rows.clear();

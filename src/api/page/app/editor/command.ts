@@ -17,6 +17,11 @@ export function withInput(line: string, text: string): string {
   return `${line} <<'${end}'\n${body}\n${end}`;
 }
 
+/** The same for a text that is stored as it is, and so must get no line feed that it lacks. */
+export function withExactInput(line: string, text: string): string {
+  return text.endsWith('\n') ? withInput(line, text) : `printf %s ${quoted(text)} | ${line}`;
+}
+
 export function intoFile(line: string, file: string): string {
   return `${line} > ${quoted(file)}`;
 }
@@ -25,5 +30,5 @@ export function intoFile(line: string, file: string): string {
 export function curlPut(path: string, body: string): string {
   const token = '-H "X-Consul-Token: $CONSUL_HTTP_TOKEN"';
   const address = `"\${CONSUL_HTTP_ADDR:-127.0.0.1:8500}"${quoted(path)}`;
-  return `curl -fsS -X PUT ${token} ${address} --data ${quoted(body)}`;
+  return `curl -fsS -X PUT ${token} ${address}${body && ` --data ${quoted(body)}`}`;
 }

@@ -3,9 +3,10 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Right } from '../data/rights.ts';
+import type { ChangeName } from '../parts/change-names.ts';
 import { Button } from '../parts/controls.tsx';
 import { Dialog } from '../parts/dialog.tsx';
-import { Command } from '../parts/marks.tsx';
+import { SameCommand } from '../parts/same-command.tsx';
 import { Failure, Notice } from '../parts/states.tsx';
 import { go } from '../shell/address.ts';
 import { Difference } from './code.tsx';
@@ -36,6 +37,7 @@ export function DraftButtons<Content>({ editing, needs, leaveTo }: DraftButtonsP
 
 interface ReviewProps<Content> {
   readonly editing: Editing<Content>;
+  readonly change: ChangeName;
   /** The object, as in "Save …". */
   readonly name: string;
   readonly textOf: (content: Content) => string;
@@ -88,6 +90,7 @@ type DialogProps<Content> = ReviewProps<Content> & { readonly draft: Content };
 
 function Saving<Content>({
   editing,
+  change,
   name,
   textOf,
   command,
@@ -118,10 +121,7 @@ function Saving<Content>({
         after={textOf(draft)}
       />
       {children}
-      <div class="field">
-        <span class="muted">The same in a terminal</span>
-        <Command text={command({ base: stored, draft })} />
-      </div>
+      <SameCommand of={change} text={command({ base: stored, draft })} />
     </Dialog>
   );
 }

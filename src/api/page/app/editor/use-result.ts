@@ -1,12 +1,12 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { token } from '../data/client.ts';
+import { rightsVersion, token } from '../data/client.ts';
 
 interface Result<Value> {
   readonly value?: Value;
   readonly error?: unknown;
 }
 
-/** Runs `read` again when an input or the token changes. Until it ends, the last result stays. */
+/** Runs `read` again when an input, the token or its rights change. Until it ends, the last result stays. */
 export function useResult<Value>(
   read: () => Promise<Value>,
   inputs: readonly unknown[],
@@ -21,6 +21,6 @@ export function useResult<Value>(
     return () => {
       isWanted = false;
     };
-  }, [token.value, ...inputs]);
+  }, [token.value, rightsVersion.value, ...inputs]);
   return result;
 }

@@ -29,7 +29,10 @@ interface ButtonProps {
 export function Button(props: ButtonProps) {
   const { kind = 'plain', icon, label, needs = [], children } = props;
   const lacking = [needs].flat().filter((right) => !can(right));
-  const lacks = lacking.length > 0 ? `Needs ${lacking.map(rightText).join(' and ')}` : undefined;
+  const lacks =
+    lacking.length > 0
+      ? `Needs ${lacking.slice(0, 2).map(rightText).join(' and ')}${lacking.length > 2 ? ', and more' : ''}`
+      : undefined;
   const disabled = props.disabled === true || lacks !== undefined;
   const shared = {
     class: `button ${kind}${children === undefined ? ' square' : ''}`,

@@ -4,10 +4,12 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { token } from '../data/client.ts';
+import type { Right } from '../data/rights.ts';
+import type { ChangeName } from './change-names.ts';
 import { Button } from './controls.tsx';
 import { AccessEffectNote, CutOffWarning } from './cut-off.tsx';
 import { Icon } from './icon.tsx';
-import { Command } from './marks.tsx';
+import { SameCommand } from './same-command.tsx';
 import { Failure } from './states.tsx';
 
 interface DialogProps {
@@ -69,6 +71,7 @@ export function Dialog({
 }
 
 export interface Change {
+  readonly name: ChangeName;
   readonly title: string;
   /** What will change: a sentence, a list, a difference. */
   readonly shown: ComponentChildren;
@@ -76,6 +79,8 @@ export interface Change {
   readonly command: string;
   /** The word on the button. */
   readonly verb: string;
+  /** Rights that the button which has opened the dialog could not know of. */
+  readonly needs?: readonly Right[];
   readonly danger?: boolean;
   readonly size?: 'normal' | 'wide';
   /** Makes the change. If it rejects, the dialog stays open and shows the error. */
@@ -114,6 +119,7 @@ function ChangeDialog({ change, onClose }: ChangeDialogProps) {
           <Button onClick={cancel}>Cancel</Button>
           <Button
             submit
+            needs={change.needs}
             kind={change.danger ? 'danger' : 'primary'}
             disabled={attempt === 'running'}
           >
@@ -123,10 +129,7 @@ function ChangeDialog({ change, onClose }: ChangeDialogProps) {
       }
     >
       {change.shown}
-      <div class="field">
-        <span class="muted">The same in a terminal</span>
-        <Command text={change.command} />
-      </div>
+      <SameCommand of={change.name} text={change.command} />
       {typeof attempt === 'object' && <Failure error={attempt.error} />}
     </Dialog>
   );

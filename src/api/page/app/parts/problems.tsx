@@ -7,7 +7,7 @@ import type { Overview, Problem, Site } from '../data/overview.ts';
 import { command } from '../editor/command.ts';
 import { href } from '../shell/address.ts';
 import { Button } from './controls.tsx';
-import { proposeChange } from './dialog.tsx';
+import { type Change, proposeChange } from './dialog.tsx';
 import { Age, asHealth, Status } from './marks.tsx';
 import { Remedy } from './remedy.tsx';
 
@@ -38,8 +38,9 @@ function viewOf({
   }
 }
 
-function takingBack(key: string) {
+function takingBack(key: string): Omit<Change, 'shown'> {
   return {
+    name: 'take-back-acceptance',
     title: 'Show this warning again',
     command: command('status unaccept', {}, key),
     verb: 'Show it again',
@@ -50,9 +51,10 @@ function takingBack(key: string) {
 function accept(group: readonly [Problem, ...Problem[]]): void {
   const [{ Key, Alike, Cause, AcceptedAt }] = group;
   const key = (group.length > 1 && Alike?.Key) || Key;
-  const change = AcceptedAt
+  const change: Omit<Change, 'shown'> = AcceptedAt
     ? takingBack(key)
     : {
+        name: 'accept-warning',
         title: 'Accept this warning',
         command: command('status accept', {}, key),
         verb: 'Accept',
@@ -77,6 +79,7 @@ function accept(group: readonly [Problem, ...Problem[]]): void {
 export function acceptAll(warnings: readonly Problem[]): void {
   const keys = warnings.map(({ Key }) => Key);
   void proposeChange({
+    name: 'accept-warnings',
     title: `Accept ${warnings.length} warnings`,
     shown: (
       <ul class="listed">

@@ -1,6 +1,6 @@
 /** The changes of ACL objects as commands. */
 
-import { command, curlPut, withInput } from '../../editor/command.ts';
+import { command, curlPut, withExactInput } from '../../editor/command.ts';
 import {
   type AclKind,
   type AclObject,
@@ -80,7 +80,7 @@ export function writeCommand(
     ...Object.fromEntries(flags),
     'token-name-format': stored?.TokenNameFormat,
   });
-  return input ? withInput(line, input) : line;
+  return input ? withExactInput(line, input) : line;
 }
 
 export function deleteCommand(kind: AclKind, datacenter: string, id: string): string {

@@ -144,6 +144,7 @@ function Draft<Content extends Settings>({
   return (
     <div class="form">
       <Review
+        change="save-acl-object"
         editing={editing}
         name={`the ${kind.noun} ${draft.Name ?? ''}`.trim()}
         textOf={(content) => settingsText(kind, content)}
@@ -187,6 +188,7 @@ async function update(
 function proposeDeletion(kind: AclKind, object: AclObject, dc: string): void {
   const id = idOf(kind, object);
   void proposeChange({
+    name: 'delete-acl-object',
     title: `Delete the ${kind.noun} ${titleOf(kind, object)}`,
     verb: 'Delete',
     danger: true,

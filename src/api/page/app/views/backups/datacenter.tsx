@@ -46,6 +46,7 @@ const order = (values: ValuesOf<'PUT /v1/operator/backups'>) =>
 
 function backUp(dc: string): void {
   void proposeChange({
+    name: 'back-up',
     title: `Back up ${dc} now`,
     shown: <p>The leader makes a backup, and saves it in every store.</p>,
     command: command('backup now', { datacenter: dc }),
@@ -117,6 +118,7 @@ function StoreLine({ dc, store }: { readonly dc: string; readonly store: Store }
   const keeper = keeperOf(id);
   const stop = (): void =>
     void proposeChange({
+      name: 'remove-keeper',
       title: `Send no more backups to ${keeper}`,
       shown: <p>The backups that {keeper} already has stay there.</p>,
       command: command('backup to', { stop: true, datacenter: dc }, keeper ?? ''),
@@ -173,6 +175,7 @@ function AddKeeper({ dc, status }: StatusProps) {
   if (keeper === undefined || !status.Enabled) return null;
   const add = (): void =>
     void proposeChange({
+      name: 'add-keeper',
       title: `Let ${keeper} keep the backups of ${dc}`,
       shown: <p>It gets each backup, encrypted to the recovery key of {dc}, and cannot read it.</p>,
       command: command('backup to', { datacenter: dc }, keeper),

@@ -1,5 +1,6 @@
 /** One arrow in detail: its counts by datacenter, and for a denied call the change that allows it. */
 
+import { rightToWrite } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
 import { Difference } from '../../editor/code.tsx';
 import { command } from '../../editor/command.ts';
@@ -8,9 +9,9 @@ import { Button } from '../../parts/controls.tsx';
 import { Dialog, toast } from '../../parts/dialog.tsx';
 import { Command, type Health } from '../../parts/marks.tsx';
 import { Remedy } from '../../parts/remedy.tsx';
+import { SameCommand } from '../../parts/same-command.tsx';
 import { Failure, Notice } from '../../parts/states.tsx';
 import { href, setParameters } from '../../shell/address.ts';
-import { rightToWrite } from '../config/store.ts';
 import { planIntention } from '../intentions/plan.ts';
 import { intentionText } from '../intentions/rules.ts';
 import { KIND, useEntry, versionIn, writeIntention } from '../intentions/store.ts';
@@ -57,7 +58,7 @@ function useAllowing(arrow: Arrow) {
       throw new Error('Another client has just changed this intention. Look at the change again.');
     toast(`${from.name} may call ${to.name}.`);
     close();
-  });
+  }, []);
   const isAbsent = live.error?.status === 404;
   return {
     attempt,
@@ -129,16 +130,11 @@ export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
       )}
       {error !== undefined && <Failure error={error} />}
       <CallTable calls={rows} />
-      {from.peer === '' && (
+      {isOffered && <SameCommand of="allow-call" text={line} />}
+      {!isOffered && from.peer === '' && (
         <div class="field">
-          <span class="muted">
-            {isOffered
-              ? 'The same in a terminal'
-              : `To try each hop, run this on a host of ${from.name} in ${caller}`}
-          </span>
-          <Command
-            text={isOffered ? line : command('troubleshoot call', { as: from.name }, to.name)}
-          />
+          <span class="muted">{`To try each hop, run this on a host of ${from.name} in ${caller}`}</span>
+          <Command text={command('troubleshoot call', { as: from.name }, to.name)} />
         </div>
       )}
     </Dialog>

@@ -7,6 +7,7 @@ import { reportEffect } from '../../data/access-effect.ts';
 import { messageOf } from '../../data/client.ts';
 import { checkCalls } from '../../data/cut-off.ts';
 import { type Part, useDatacenters, useEverywhere } from '../../data/live.ts';
+import { rightToWrite } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
 import { Code, CodeEditor, Difference } from '../../editor/code.tsx';
 import { Copies, isWaiting } from '../../editor/copies.tsx';
@@ -37,15 +38,7 @@ import {
 } from './entry-text.ts';
 import { Forecast } from './forecast.tsx';
 import { KINDS } from './kinds.ts';
-import {
-  deleteEntry,
-  entryRoute,
-  parseEntry,
-  readEntry,
-  rightToWrite,
-  tryEntry,
-  writeEntry,
-} from './store.ts';
+import { deleteEntry, entryRoute, parseEntry, readEntry, tryEntry, writeEntry } from './store.ts';
 
 const useEntryEditing = editingHook<string>();
 
@@ -115,6 +108,7 @@ function Form({ editing, name }: { readonly editing: Editing<string>; readonly n
   return (
     <>
       <Review
+        change="save-entry"
         editing={editing}
         name={name}
         textOf={(text) => text}
@@ -154,7 +148,7 @@ export function NewEntry({ kind }: { readonly kind: string }) {
     const entry = writableOf(await parseEntry(editing.draft ?? ''));
     editing.send({ type: 'draft.changed', draft: entryText(entry, other) });
     setParameters({ format: other === 'json' ? other : '' });
-  });
+  }, [editing.draft]);
   return (
     <Page
       title="New entry"
@@ -182,6 +176,7 @@ export function NewEntry({ kind }: { readonly kind: string }) {
 function proposeDeletion(entry: ConfigEntry): void {
   const name = `${entry.Kind}/${nameOf(entry)}`;
   void proposeChange({
+    name: 'delete-entry',
     title: `Delete ${name}`,
     verb: 'Delete',
     danger: true,

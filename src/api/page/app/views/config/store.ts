@@ -3,7 +3,6 @@
 import { api, type Target, withQuery } from '../../../../../wire/http/api.ts';
 import type { ConfigDryRun } from '../../../../http/watch/protocol.ts';
 import { ApiError, call, send } from '../../data/client.ts';
-import type { Right } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
 import { type ConfigEntry, nameOf } from './entry-text.ts';
 
@@ -53,10 +52,4 @@ export function deleteEntry(entry: ConfigEntry): Promise<boolean> {
     'DELETE',
     withQuery(entryRoute(entry.Kind, nameOf(entry)), { cas: entry.ModifyIndex }),
   );
-}
-
-export function rightToWrite(kind: string, name: string): Right {
-  if (kind === 'service-intentions') return { resource: 'intention', access: 'write', name };
-  if (kind.startsWith('service-')) return { resource: 'service', access: 'write', name };
-  return { resource: 'mesh', access: 'write' };
 }

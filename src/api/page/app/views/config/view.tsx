@@ -8,7 +8,7 @@ import { byText } from '../../data/words.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, ChoiceFilter, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Page } from '../../parts/page.tsx';
-import { Empty, Gaps, Loading } from '../../parts/states.tsx';
+import { Empty, Gaps, Loading, NoRows } from '../../parts/states.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { href, parameter, place } from '../../shell/address.ts';
 import { digestOf, Entry, NewEntry } from './entry.tsx';
@@ -102,9 +102,7 @@ function List() {
           rowKey={({ id }) => id}
           href={({ row }) => href(['config', row.Kind, nameOf(row)])}
           empty={
-            all.length > 0 ? (
-              <Empty title="No entry matches" />
-            ) : (
+            <NoRows parts={parts} all={all.length}>
               <Empty
                 icon="config"
                 title="No config entries"
@@ -112,7 +110,7 @@ function List() {
               >
                 They set protocols, routes, failover and gateways for all datacenters.
               </Empty>
-            )
+            </NoRows>
           }
         />
       )}

@@ -8,8 +8,9 @@ import { useState } from 'preact/hooks';
 import { counted } from '../../../../../base/text/counted.ts';
 import { groupAlike } from '../../../../../model/federation/alike-problems.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
-import { type Live, useLive } from '../../data/live.ts';
+import { type Live, useFollowing, useLive } from '../../data/live.ts';
 import { isUnsupported, type Overview, type Problem, useOverview } from '../../data/overview.ts';
+import { settings } from '../../data/settings.ts';
 import { lost } from '../../data/stream.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
@@ -32,6 +33,7 @@ const SHOWN = { min: 3, max: 6 };
 export function View() {
   const overview = useOverview();
   const links = useLive(api('GET /v1/federation/status') as Target<Federation>);
+  useFollowing([api('GET /v1/operator/autopilot/state', { dc: settings.datacenter })]);
   const paths = links.value ? pathsOf(links.value) : [];
   if (links.error?.status === 403) {
     return (

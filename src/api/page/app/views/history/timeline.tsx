@@ -7,6 +7,7 @@ import { shownRecordName } from '../../../../../model/intention/caller.ts';
 import { type Entry, folded, localUserOf, summaryOf } from '../../../../http/history-lines.ts';
 import { ApiError } from '../../data/client.ts';
 import { isUnsupported } from '../../data/overview.ts';
+import { type Right, rightToWrite } from '../../data/rights.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon, type IconName } from '../../parts/icon.tsx';
 import { asHealth, Badge, Status } from '../../parts/marks.tsx';
@@ -200,7 +201,12 @@ function Line({ entry, startsOpen, onUndo }: LineProps) {
         <span class="muted cut">{authorOf(entry)}</span>
         <Badge>{Datacenter}</Badge>
         {CanUndo && (
-          <Button kind="quiet" label={`Undo: ${Text}`} onClick={() => onUndo(entry)}>
+          <Button
+            kind="quiet"
+            needs={rightToUndo(entry)}
+            label={`Undo: ${Text}`}
+            onClick={() => onUndo(entry)}
+          >
             Undo
           </Button>
         )}
@@ -238,6 +244,18 @@ function Writes({
       )}
     </div>
   );
+}
+
+/** `undefined` for a line of several changes, whose plan says what is refused. */
+function rightToUndo({ Kind, Name, Count, Datacenter: dc }: Entry): Right | undefined {
+  if (Count) return undefined;
+  if (Kind === 'key') return { resource: 'key', access: 'write', name: Name, dc };
+  const [kind = '', name = ''] = Name.split(/\/(.*)/s, 2);
+  if (Kind === 'config') return rightToWrite(kind, name);
+  const [, destination] = shownRecordName(Kind, Name).split(' -> ');
+  return Kind === 'intention' && destination
+    ? rightToWrite('service-intentions', destination)
+    : undefined;
 }
 
 /** The view of the object as it is now. */

@@ -13,7 +13,8 @@ import { useAttempt } from '../../editor/use-attempt.ts';
 import { useResult } from '../../editor/use-result.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog, toast } from '../../parts/dialog.tsx';
-import { Badge, Command, type Health } from '../../parts/marks.tsx';
+import { Badge, type Health } from '../../parts/marks.tsx';
+import { SameCommand } from '../../parts/same-command.tsx';
 import { Failure, Loading, Notice } from '../../parts/states.tsx';
 
 type Plan = ReplyOf<'PUT /v1/history/undo'>;
@@ -80,7 +81,7 @@ export function UndoDialog({ title, what, onChange, onClose, children, differenc
     toast(`Undone: ${summaryOf(done) || 'nothing was left to do'}.`);
     onChange();
     onClose();
-  });
+  }, [JSON.stringify(what), force]);
   const isReady = plan !== undefined && !plan.Refusal && plan.Restored + plan.Deleted > 0;
   const error = attempt.error ?? planned.error;
   const flags = { datacenter: what.dc, force };
@@ -115,21 +116,19 @@ export function UndoDialog({ title, what, onChange, onClose, children, differenc
           Force it: also replace what has changed since
         </label>
       )}
-      <div class="field">
-        <span class="muted">The same in a terminal</span>
-        <Command
-          text={
-            'id' in what
-              ? command('history undo', flags, what.id)
-              : command('history undo', {
-                  ...flags,
-                  prefix: [what.prefix],
-                  'as-text': !what.prefix.endsWith('/'),
-                  at: what.at,
-                })
-          }
-        />
-      </div>
+      <SameCommand
+        of="undo-history"
+        text={
+          'id' in what
+            ? command('history undo', flags, what.id)
+            : command('history undo', {
+                ...flags,
+                prefix: [what.prefix],
+                'as-text': !what.prefix.endsWith('/'),
+                at: what.at,
+              })
+        }
+      />
       {error !== undefined && <Failure error={error} />}
     </Dialog>
   );

@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { api, type ReplyOf, type ValuesOf, withQuery } from '../../../../../wire/http/api.ts';
-import { call, token } from '../../data/client.ts';
+import { call, isRefusal, rightsVersion, token } from '../../data/client.ts';
 import { isVisible } from '../../data/windows.ts';
 
 export type History = ReplyOf<'GET /v1/history'>;
@@ -38,10 +38,12 @@ export function useHistory(
 ): HistoryState {
   const path = api('GET /v1/history', values);
   const asked = `${token.value} ${path}`;
+  // With other rights the list begins again at its newest page.
+  const paged = `${asked} ${rightsVersion.value}`;
   const [got, setGot] = useState<Read>();
   const [round, setRound] = useState(0);
-  const [wanted, setWanted] = useState<{ readonly asked: string; readonly before: string }>();
-  const before = wanted?.asked === asked ? wanted.before : '';
+  const [wanted, setWanted] = useState<{ readonly paged: string; readonly before: string }>();
+  const before = wanted?.paged === paged ? wanted.before : '';
   const { pages = [], error } = got?.asked === asked ? got : {};
   useLayoutEffect(() => {
     const hasPage = before !== '' && pages.at(-1)?.Next !== before;
@@ -56,7 +58,7 @@ export function useHistory(
       );
       if (stop.signal.aborted) return;
       setGot((last) => {
-        const known = last?.asked === asked ? last.pages : [];
+        const known = last?.asked === asked && !isRefusal(outcome.error) ? last.pages : [];
         if (outcome.page === undefined) return { asked, pages: known, error: outcome.error };
         return { asked, pages: before === '' ? [outcome.page] : [...known, outcome.page] };
       });
@@ -67,7 +69,7 @@ export function useHistory(
       stop.abort();
       clearTimeout(timer);
     };
-  }, [asked, wanted, round, version, isVisible.value]);
+  }, [paged, wanted, round, version, isVisible.value]);
   const next = pages.at(-1)?.Next;
   const sources = pages.flatMap(({ Datacenters }) => Datacenters ?? []);
   // A datacenter is incomplete if any page lacks it.
@@ -77,7 +79,7 @@ export function useHistory(
     sources: [...new Map(worstLast.map((one) => [one.Datacenter, one])).values()],
     error,
     isLive: before === '',
-    readOlder: next ? () => setWanted({ asked, before: next }) : undefined,
+    readOlder: next ? () => setWanted({ paged, before: next }) : undefined,
     reload() {
       setWanted(undefined);
       setRound((last) => last + 1);

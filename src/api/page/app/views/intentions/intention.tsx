@@ -3,9 +3,9 @@
 import { parseCaller, recordedIntention } from '../../../../../model/intention/caller.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { useDatacenters, useEverywhere, useLive } from '../../data/live.ts';
+import { rightToWrite } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
 import { Difference } from '../../editor/code.tsx';
-import { command } from '../../editor/command.ts';
 import { Copies, isWaiting } from '../../editor/copies.tsx';
 import { ABSENT } from '../../editor/editing.ts';
 import { TextField } from '../../editor/fields.tsx';
@@ -17,7 +17,7 @@ import { Facts, Page, Section } from '../../parts/page.tsx';
 import { Empty, Gaps, Loading, Notice } from '../../parts/states.tsx';
 import { go, href, parameter } from '../../shell/address.ts';
 import { Forecast } from '../config/forecast.tsx';
-import { entryRoute, rightToWrite } from '../config/store.ts';
+import { entryRoute } from '../config/store.ts';
 import { historyHref } from '../history/places.ts';
 import { ActionBadge, intentionHref, serviceName, Verdict } from './marks.tsx';
 import { BLANK_RULE, Permissions } from './permissions.tsx';
@@ -37,6 +37,7 @@ import {
 import {
   checkIntention,
   deleteIntention,
+  deletionCommand,
   KIND,
   useEntry,
   versionIn,
@@ -92,8 +93,9 @@ function IntentionForecast({
   return <Forecast entry={{ ...entryWith(value, named, draft), Name: named.DestinationName }} />;
 }
 
-function proposeDeletion(intention: Intention): void {
+function proposeDeletion(entry: IntentionsEntry | null, intention: Intention): void {
   void proposeChange({
+    name: 'delete-intention',
     title: `Delete ${nameOf(intention)}`,
     verb: 'Delete',
     danger: true,
@@ -106,7 +108,7 @@ function proposeDeletion(intention: Intention): void {
         <IntentionForecast named={intention} draft={null} />
       </>
     ),
-    command: command('intention delete', {}, sourceText(intention), intention.DestinationName),
+    command: deletionCommand(entry, intention),
     done: 'Deleted the intention',
     run: () => deleteIntention(intention).then(() => go(href(['intentions']))),
   });
@@ -120,9 +122,10 @@ export function OneIntention({
   readonly destination: string;
 }) {
   const parts = useEverywhere<IntentionsEntry>(entryRoute(KIND, destination));
+  const entry = parts.find(({ dc }) => dc === settings.primary)?.value ?? null;
   const editing = useIntentionEditing({
     id: JSON.stringify([source, destination]),
-    stored: versionIn(parts.find(({ dc }) => dc === settings.primary)?.value ?? null, source),
+    stored: versionIn(entry, source),
     check: checkIntention,
     write: writeIntention,
     onSaved: () => toast('Saved the intention'),
@@ -137,7 +140,7 @@ export function OneIntention({
   const needs = rightToWrite(KIND, destination);
   const actions = content && (
     <>
-      <Button needs={needs} onClick={() => proposeDeletion(content)}>
+      <Button needs={needs} onClick={() => proposeDeletion(entry, content)}>
         Delete
       </Button>
       <Button
@@ -270,6 +273,7 @@ function Form({ editing, draft, names }: FormProps) {
   return (
     <div class="form">
       <Review
+        change="save-intention"
         editing={editing}
         name={nameOf(draft)}
         textOf={intentionText}

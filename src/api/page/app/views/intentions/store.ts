@@ -11,6 +11,7 @@ import { ApiError, messageOf, send } from '../../data/client.ts';
 import { checkCalls } from '../../data/cut-off.ts';
 import { type Live, useLive } from '../../data/live.ts';
 import { settings } from '../../data/settings.ts';
+import { command } from '../../editor/command.ts';
 import { isSame, type Outcome, type Version, type Write } from '../../editor/editing.ts';
 import { deleteEntry, entryRoute, readEntry, tryEntry, writeEntry } from '../config/store.ts';
 import { type IntentionPlan, planIntention } from './plan.ts';
@@ -97,9 +98,20 @@ export async function deleteIntention(shown: Intention): Promise<void> {
   throw new Error(BUSY);
 }
 
+function idIn(entry: IntentionsEntry, intention: Intention): string | undefined {
+  return entry.Sources.find((one) => isSameCaller(one, callerOf(intention)))?.LegacyID;
+}
+
+/** As `removeFrom`, it goes by the ID if there is one. */
+export function deletionCommand(entry: IntentionsEntry | null, intention: Intention): string {
+  const id = entry && idIn(entry, intention);
+  const names = id ? [id] : [sourceText(intention), intention.DestinationName];
+  return command('intention delete', {}, ...names);
+}
+
 function removeFrom(entry: IntentionsEntry, intention: Intention): Promise<boolean> {
   if (entry.Sources.length === 1) return deleteEntry(entry);
-  const id = entry.Sources.find((one) => isSameCaller(one, callerOf(intention)))?.LegacyID;
+  const id = idIn(entry, intention);
   // Only this route, which has no `cas`, leaves the other intentions their IDs.
   if (id) return send('DELETE /v1/connect/intentions/{id}', { id });
   return writeEntry(JSON.stringify(entryWith(entry, intention, null)), entry.ModifyIndex ?? 0);

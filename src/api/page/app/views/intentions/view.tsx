@@ -10,7 +10,7 @@ import { byText } from '../../data/words.ts';
 import { type Copied, Copies, gathered, hasAnswer, isWaiting } from '../../editor/copies.tsx';
 import { Button, DatacenterFilter, TextFilter } from '../../parts/controls.tsx';
 import { Page } from '../../parts/page.tsx';
-import { Empty, Gaps, Loaded, Loading } from '../../parts/states.tsx';
+import { Empty, Gaps, Loaded, Loading, NoRows } from '../../parts/states.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { go, href, parameter, place } from '../../shell/address.ts';
 import { NewIntention, OneIntention } from './intention.tsx';
@@ -128,9 +128,7 @@ function List() {
           rowKey={({ id }) => id}
           href={({ row }) => intentionHref(row)}
           empty={
-            all.length > 0 ? (
-              <Empty title="No intention matches" />
-            ) : (
+            <NoRows parts={parts} all={all.length}>
               <Empty
                 icon="intentions"
                 title="No intentions"
@@ -138,7 +136,7 @@ function List() {
               >
                 They decide which service may call which, in all datacenters.
               </Empty>
-            )
+            </NoRows>
           }
         />
       )}

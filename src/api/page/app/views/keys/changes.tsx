@@ -3,8 +3,10 @@
 import { effect, signal } from '@preact/signals';
 import { counted } from '../../../../../base/text/counted.ts';
 import { messageOf, token } from '../../data/client.ts';
+import { QUESTIONS_MAX } from '../../data/rights.ts';
 import { sizeOf, sizeText, textOf } from '../../editor/bytes.ts';
 import { Difference } from '../../editor/code.tsx';
+import type { ChangeName } from '../../parts/change-names.ts';
 import { proposeChange, toast } from '../../parts/dialog.tsx';
 import { Badge } from '../../parts/marks.tsx';
 import { Notice } from '../../parts/states.tsx';
@@ -107,7 +109,8 @@ function Steps({ steps }: { readonly steps: readonly Step[] }) {
   );
 }
 
-interface Proposal {
+export interface Proposal {
+  readonly name: ChangeName;
   readonly verb: string;
   readonly subject: string;
   readonly done: string;
@@ -117,9 +120,15 @@ interface Proposal {
 }
 
 /** Resolves with whether all steps were made. */
-export function proposeSteps({ verb, subject, done, steps, summary }: Proposal): Promise<boolean> {
+export function proposeSteps(proposal: Proposal): Promise<boolean> {
+  const { name, verb, subject, done, steps, summary } = proposal;
   const made: MadeStep[] = [];
   return proposeChange({
+    name,
+    // One question covers the first keys, and the servers decide about the others.
+    needs: steps
+      .slice(0, QUESTIONS_MAX)
+      .map(({ key, datacenter: dc }) => ({ resource: 'key', access: 'write', name: key, dc })),
     title: `${verb} ${subject}`,
     verb,
     size: 'wide',
@@ -147,6 +156,7 @@ export function announce(done: string, made: readonly MadeStep[]): void {
 
 export function proposeUndo(made: readonly MadeStep[]): void {
   void proposeSteps({
+    name: 'undo-keys',
     verb: 'Undo',
     subject: 'the last change',
     done: 'Undone',

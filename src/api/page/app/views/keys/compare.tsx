@@ -37,7 +37,13 @@ export function Compare({ path }: { readonly path: string }) {
     ];
     const steps = to === right ? writing(to, here, there) : writing(to, there, here);
     const keys = counted(steps.length, 'key');
-    void proposeSteps({ verb: 'Copy', subject: `${keys} to ${to}`, done: `Copied ${keys}`, steps });
+    void proposeSteps({
+      name: 'copy-differences',
+      verb: 'Copy',
+      subject: `${keys} to ${to}`,
+      done: `Copied ${keys}`,
+      steps,
+    });
   };
   const copyButton = (rows: readonly Row[], to: string, words: string) =>
     rows.some((row) => (to === right ? row.here : row.there)) && (

@@ -161,7 +161,13 @@ function StoredKey({ dc, path, pair, parts }: PlacesProps & { readonly pair: Pai
       dc,
       content ? [{ ...content, index, session: pair?.session ?? '' }] : [],
     );
-    void proposeSteps({ verb: 'Delete', subject: path, done: `Deleted ${path}`, steps });
+    void proposeSteps({
+      name: 'delete-key',
+      verb: 'Delete',
+      subject: path,
+      done: `Deleted ${path}`,
+      steps,
+    });
   };
   const actions = content && (
     <>
@@ -311,6 +317,7 @@ function Form({
   return (
     <>
       <Review
+        change="save-key"
         editing={editing}
         name={draft.key}
         textOf={contentText}

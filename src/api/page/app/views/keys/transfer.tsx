@@ -6,12 +6,13 @@ import { keyBelow } from '../../../../../model/kv/imported-key.ts';
 import { useDatacenters } from '../../data/live.ts';
 import { command, intoFile } from '../../editor/command.ts';
 import { download, FileButton, SelectField, TextField } from '../../editor/fields.tsx';
+import { useAttempt } from '../../editor/use-attempt.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog, toast } from '../../parts/dialog.tsx';
 import { Command } from '../../parts/marks.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { go } from '../../shell/address.ts';
-import { proposeSteps } from './changes.tsx';
+import { type Proposal, proposeSteps } from './changes.tsx';
 import {
   type Entry,
   exportText,
@@ -69,7 +70,8 @@ async function prepareCopy(options: Options, verb: 'Copy' | 'Move'): Promise<Nex
   });
   if (steps.length === 0) throw new Error('The destination has these values already.');
   const piped = `${exporting(options)} | ${command('kv import', { datacenter: toDc }, '-')}`;
-  const proposal = {
+  const proposal: Proposal = {
+    name: 'copy-or-move-keys',
     verb,
     subject: `${nameOf(path)} to ${path === toPath ? toDc : toPath || '/'}`,
     done: `${verb === 'Copy' ? 'Copied' : 'Moved'} ${counted(from.pairs.length, 'key')}`,
@@ -95,7 +97,8 @@ async function prepareImport({ dc, toPath: prefix, file }: Options): Promise<Nex
   if (steps.length === 0) throw new Error(`${dc} has all keys of this file already.`);
   const summary = command('kv import', { datacenter: dc, prefix }, `@${file.name}`);
   const done = `Imported ${counted(steps.length, 'key')}`;
-  return () => proposeSteps({ verb: 'Import', subject: file.name, done, steps, summary });
+  return () =>
+    proposeSteps({ name: 'import-keys', verb: 'Import', subject: file.name, done, steps, summary });
 }
 
 async function prepareExport(options: Options): Promise<Next> {
@@ -113,7 +116,14 @@ async function prepareDeletion(options: Options): Promise<Next> {
     ...(path ? [path] : []),
   );
   const done = `Deleted ${counted(steps.length, 'key')}`;
-  const proposal = { verb: 'Delete', subject: nameOf(path), done, steps, summary };
+  const proposal: Proposal = {
+    name: 'delete-folder',
+    verb: 'Delete',
+    subject: nameOf(path),
+    done,
+    steps,
+    summary,
+  };
   return async () => (await proposeSteps(proposal)) && go(keyHref(parentOf(path)));
 }
 
@@ -136,28 +146,22 @@ export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
   const datacenters = useDatacenters();
   const toPath = transfer === 'Import' ? '' : path;
   const [options, setOptions] = useState<Options>({ dc, path, toDc: dc, toPath, file: undefined });
-  const [attempt, setAttempt] = useState<'running' | { readonly error: unknown }>();
   const change = (changes: Partial<Options>) => setOptions((before) => ({ ...before, ...changes }));
-  const submit = (): void => {
-    setAttempt('running');
-    PREPARE[transfer](options).then(
-      (next) => {
-        onClose();
-        next();
-      },
-      (error: unknown) => setAttempt({ error }),
-    );
-  };
+  const attempt = useAttempt(async () => {
+    const next = await PREPARE[transfer](options);
+    onClose();
+    next();
+  }, [options]);
   const isCopy = transfer === 'Copy' || transfer === 'Move';
   return (
     <Dialog
       title={transfer === 'Import' ? 'Import keys' : `${transfer} ${nameOf(path)}`}
       onClose={onClose}
-      onSubmit={submit}
+      onSubmit={attempt.run}
       actions={
         <>
           <Button onClick={onClose}>Cancel</Button>
-          <Button submit kind="primary" disabled={attempt === 'running'}>
+          <Button submit kind="primary" disabled={attempt.isRunning}>
             {transfer === 'Export' ? 'Download' : 'Review'}
           </Button>
         </>
@@ -199,7 +203,7 @@ export function TransferDialog({ transfer, dc, path, onClose }: TransferProps) {
         />
       )}
       {transfer === 'Export' && <Command text={intoFile(exporting(options), fileOf(options))} />}
-      {typeof attempt === 'object' && <Failure error={attempt.error} />}
+      {attempt.error !== undefined && <Failure error={attempt.error} />}
     </Dialog>
   );
 }

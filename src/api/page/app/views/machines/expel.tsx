@@ -10,6 +10,7 @@ import { useResult } from '../../editor/use-result.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Command } from '../../parts/marks.tsx';
+import { SameCommand } from '../../parts/same-command.tsx';
 import { Failure, Loading, Notice } from '../../parts/states.tsx';
 import type { Machine } from './rows.ts';
 
@@ -35,7 +36,7 @@ interface ExpelProps {
 
 export function ExpelDialog({ machine, onChange, onClose }: ExpelProps) {
   const planned = useResult(() => ask(machine, 'plan'), [machine.key]);
-  const attempt = useAttempt(() => ask(machine, 'expel'));
+  const attempt = useAttempt(() => ask(machine, 'expel'), []);
   const plan = attempt.value ?? planned.value;
   const error = attempt.error ?? planned.error;
   const refusals = plan?.Refusals ?? [];
@@ -80,10 +81,10 @@ export function ExpelDialog({ machine, onChange, onClose }: ExpelProps) {
           <Command text={command('federation rotate', { 'gossip-key': plan.Role !== 'server' })} />
         </div>
       ) : (
-        <div class="field">
-          <span class="muted">The same in a terminal</span>
-          <Command text={command('federation expel', { datacenter: machine.dc }, machine.name)} />
-        </div>
+        <SameCommand
+          of="expel-machine"
+          text={command('federation expel', { datacenter: machine.dc }, machine.name)}
+        />
       )}
       {error !== undefined && <Failure error={error} />}
     </Dialog>

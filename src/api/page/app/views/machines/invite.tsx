@@ -13,6 +13,7 @@ import { useAttempt } from '../../editor/use-attempt.ts';
 import { Button, Field } from '../../parts/controls.tsx';
 import { Dialog, proposeChange } from '../../parts/dialog.tsx';
 import { Command, Remaining } from '../../parts/marks.tsx';
+import { SameCommand } from '../../parts/same-command.tsx';
 import { Failure, Notice } from '../../parts/states.tsx';
 import { parameter } from '../../shell/address.ts';
 import { type Invitation, isNodeRole } from './rows.ts';
@@ -44,8 +45,10 @@ export function InviteDialog({ onChange, onClose }: InviteProps) {
   const datacenters = useDatacenters();
   const isNode = isNodeRole(kind);
   const [name, dc] = [typed.trim(), isNode ? chosen : ''];
-  const attempt = useAttempt(() =>
-    send('PUT /v1/operator/federation/invitations', { kind, name, ttl, dc }).finally(onChange),
+  const attempt = useAttempt(
+    () =>
+      send('PUT /v1/operator/federation/invitations', { kind, name, ttl, dc }).finally(onChange),
+    [kind, name, ttl, dc],
   );
   if (attempt.value)
     return <Made invited={attempt.value} dc={dc} onChange={onChange} onClose={onClose} />;
@@ -97,10 +100,10 @@ export function InviteDialog({ onChange, onClose }: InviteProps) {
         </p>
       )}
       {name !== '' && <Effects kind={kind} name={name.toLowerCase()} dc={dc} />}
-      <div class="field">
-        <span class="muted">The same in a terminal</span>
-        <Command text={command('federation invite', flags, name || blank('NAME'))} />
-      </div>
+      <SameCommand
+        of="invite-machine"
+        text={command('federation invite', flags, name || blank('NAME'))}
+      />
       {attempt.error !== undefined && <Failure error={attempt.error} />}
     </Dialog>
   );
@@ -187,6 +190,7 @@ function Made({
 
 export function revoke({ ID, Kind, Name }: Invitation, dc: string): Promise<boolean> {
   return proposeChange({
+    name: 'revoke-invitation',
     title: `Revoke the invitation of ${Name}`,
     shown: (
       <p>

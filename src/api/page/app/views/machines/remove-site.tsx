@@ -8,7 +8,7 @@ import { useAttempt } from '../../editor/use-attempt.ts';
 import { useResult } from '../../editor/use-result.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
-import { Command } from '../../parts/marks.tsx';
+import { SameCommand } from '../../parts/same-command.tsx';
 import { Failure, Loading, Notice } from '../../parts/states.tsx';
 import { Consequences } from '../config/forecast.tsx';
 import { Listed } from './expel.tsx';
@@ -23,7 +23,7 @@ interface RemoveSiteProps {
 export function RemoveSiteDialog({ name, onClose }: RemoveSiteProps) {
   const planned = useResult(() => send(REMOVE, { name, plan: true }), [name]);
   const usage = useResult(() => findUsage(findCallsOfSite(name), 'planned'), [name]).value;
-  const attempt = useAttempt(() => send(REMOVE, { name }));
+  const attempt = useAttempt(() => send(REMOVE, { name }), []);
   const [plan, error] = [planned.value, attempt.error ?? planned.error];
   const [silentHub] = attempt.value?.Progress?.Unanswered ?? [];
   const isRemoved = attempt.value !== undefined && silentHub === undefined;
@@ -61,10 +61,7 @@ export function RemoveSiteDialog({ name, onClose }: RemoveSiteProps) {
             {text}
           </Notice>
         ))}
-      <div class="field">
-        <span class="muted">The same in a terminal</span>
-        <Command text={command('federation remove', {}, name)} />
-      </div>
+      <SameCommand of="remove-site" text={command('federation remove', {}, name)} />
       {error !== undefined && <Failure error={error} />}
     </Dialog>
   );

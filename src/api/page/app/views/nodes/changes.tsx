@@ -1,11 +1,9 @@
 /** The changes that can be made to a node. Each is shown first. */
 
-import { quoted } from '../../../../../base/shell/words.ts';
 import { counted } from '../../../../../base/text/counted.ts';
 import { api } from '../../../../../wire/http/api.ts';
 import { call, send } from '../../data/client.ts';
-import { proxyPath, settings } from '../../data/settings.ts';
-import { command } from '../../editor/command.ts';
+import { command, curlPut } from '../../editor/command.ts';
 import { proposeChange } from '../../parts/dialog.tsx';
 import { Notice } from '../../parts/states.tsx';
 import { go, href } from '../../shell/address.ts';
@@ -13,6 +11,7 @@ import { go, href } from '../../shell/address.ts';
 export function switchMaintenance(name: string, to: 'on' | 'off'): void {
   const isOn = to === 'on';
   void proposeChange({
+    name: 'switch-maintenance',
     title: `${isOn ? 'Begin' : 'End'} maintenance of ${name}`,
     shown: (
       <p>
@@ -31,6 +30,7 @@ export function switchMaintenance(name: string, to: 'on' | 'off'): void {
 
 export function forceLeave(name: string): void {
   void proposeChange({
+    name: 'force-leave-node',
     title: `Force ${name} out`,
     shown: (
       <p>
@@ -56,6 +56,7 @@ interface Registered {
 export function deregister({ name, dc, state, services }: Registered): void {
   const json = { Datacenter: dc, Node: name };
   void proposeChange({
+    name: 'deregister-node',
     title: `Deregister ${name}`,
     shown: (
       <>
@@ -72,7 +73,7 @@ export function deregister({ name, dc, state, services }: Registered): void {
         )}
       </>
     ),
-    command: curlLine('/v1/catalog/deregister', json),
+    command: curlPut('/v1/catalog/deregister', JSON.stringify(json)),
     verb: 'Deregister',
     danger: true,
     run: () => send('PUT /v1/catalog/deregister', {}, { json }),
@@ -83,19 +84,13 @@ export function deregister({ name, dc, state, services }: Registered): void {
 export function endSession(id: string, behavior: string, dc: string): void {
   const path = api('PUT /v1/session/destroy/{id}', { id, dc });
   void proposeChange({
+    name: 'end-session',
     title: 'End the session',
     shown: <p>The keys that it has locked are {behavior === 'delete' ? 'deleted' : 'released'}.</p>,
-    command: curlLine(path),
+    command: curlPut(path, ''),
     verb: 'End the session',
     danger: true,
     run: () => call('PUT', path),
     done: 'The session has ended.',
   });
-}
-
-/** For the writes that have no command of their own. */
-function curlLine(path: string, json?: unknown): string {
-  const header = settings.acls ? ' -H "X-Consul-Token: $CONSUL_HTTP_TOKEN"' : '';
-  const body = json === undefined ? '' : ` -d ${quoted(JSON.stringify(json))}`;
-  return `curl -X PUT${header}${body} ${quoted(location.origin + proxyPath + path)}`;
 }

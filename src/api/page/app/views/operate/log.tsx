@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { api } from '../../../../../wire/http/api.ts';
-import { ApiError, request, token } from '../../data/client.ts';
+import { isRefusal, request, rightsVersion, token } from '../../data/client.ts';
 import { claimStream, mayStream, noteUse } from '../../data/windows.ts';
 import { command } from '../../editor/command.ts';
 import { Button, ChoiceFilter, TextFilter } from '../../parts/controls.tsx';
@@ -83,11 +83,11 @@ function useLog(level: string) {
     }).catch((cause: unknown) => {
       if (stop.signal.aborted) return;
       setError(cause);
-      if (cause instanceof ApiError && cause.status === 403) return;
+      if (isRefusal(cause)) return setLines([]);
       setTimeout(() => stop.signal.aborted || setRound(round + 1), RETRY_MS);
     });
     return () => stop.abort();
-  }, [level, token.value, round, mayStream.value]);
+  }, [level, token.value, rightsVersion.value, round, mayStream.value]);
   return { lines, error };
 }
 
@@ -95,7 +95,7 @@ export function Log() {
   const [level, filter] = [parameter('level'), parameter('q').toLowerCase()];
   const { lines, error } = useLog(level);
   const held = useRef(lines);
-  if (!isPaused.value) held.current = lines;
+  if (!isPaused.value || lines.length === 0) held.current = lines;
   const shown = held.current.filter(({ text }) => text.toLowerCase().includes(filter));
   const box = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(true);

@@ -38,6 +38,7 @@ type Row = Peer & Partial<Health> & { readonly dc: string };
 
 function proposeTransfer({ ID, Node, dc }: Row): void {
   void proposeChange({
+    name: 'transfer-leader',
     title: `Make ${Node} the leader of ${dc}`,
     shown: (
       <p>
@@ -53,6 +54,7 @@ function proposeTransfer({ ID, Node, dc }: Row): void {
 
 function proposeRemoval({ ID, Node, Address, dc }: Row): void {
   void proposeChange({
+    name: 'remove-raft-peer',
     title: `Remove ${Node} from the raft group of ${dc}`,
     shown: (
       <p>

@@ -10,6 +10,7 @@ import { useAttempt } from '../../editor/use-attempt.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Command } from '../../parts/marks.tsx';
+import { SameCommand } from '../../parts/same-command.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { go, href } from '../../shell/address.ts';
 
@@ -23,7 +24,7 @@ export function AddPeerDialog({ onClose }: { readonly onClose: () => void }) {
     await send('POST /v1/peering/establish', {}, { json: { PeerName, PeeringToken } });
     go(href(['peers', PeerName]));
     return undefined;
-  });
+  }, [PeerName, PeeringToken]);
   const establish = (name: Parameters<typeof command>[2]) =>
     command('peering establish', { name, 'peering-token': '-' });
   if (attempt.value) {
@@ -65,12 +66,10 @@ export function AddPeerDialog({ onClose }: { readonly onClose: () => void }) {
         value={pasted}
         onChange={setPasted}
       />
-      <div class="field">
-        <span class="muted">The same in a terminal</span>
-        <Command
-          text={PeeringToken === '' ? command('peering generate-token', { name }) : establish(name)}
-        />
-      </div>
+      <SameCommand
+        of="add-peer"
+        text={PeeringToken === '' ? command('peering generate-token', { name }) : establish(name)}
+      />
       {attempt.error !== undefined && <Failure error={attempt.error} />}
     </Dialog>
   );

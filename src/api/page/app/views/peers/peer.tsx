@@ -6,7 +6,7 @@ import { serviceOfRecord } from '../../../../../model/calls/listed.ts';
 import { api, type Target } from '../../../../../wire/http/api.ts';
 import { healthOfSummary, type ServiceSummary } from '../../data/catalog.ts';
 import { send } from '../../data/client.ts';
-import { useLive } from '../../data/live.ts';
+import { useFollowing, useLive } from '../../data/live.ts';
 import { useOverview, useStandings } from '../../data/overview.ts';
 import { settings } from '../../data/settings.ts';
 import { byText } from '../../data/words.ts';
@@ -21,11 +21,12 @@ import { Table } from '../../parts/table.tsx';
 import { go, href, hrefWith, parameter } from '../../shell/address.ts';
 import { RecordedCalls } from '../calls/recorded.tsx';
 import { DeviceDialog } from './device.tsx';
-import { RoundTrip } from './round-trip.tsx';
+import { RoundTrip, roundTripsOf } from './round-trip.tsx';
 import { isEndable, type Peering, stateOf } from './state.tsx';
 
 export function endPeering(name: string): void {
   void proposeChange({
+    name: 'end-peering',
     title: `End the peering with ${name}`,
     shown: (
       <p>
@@ -41,11 +42,17 @@ export function endPeering(name: string): void {
   }).then((isMade) => isMade && go(href(['peers'])));
 }
 
+const importsOf = (peer: string) =>
+  api('GET /v1/internal/ui/services', { peer }) as Target<readonly ServiceSummary[] | null>;
+const exportsOf = (peer: string) => api('GET /v1/internal/ui/exported-services', { peer });
+
 export function PeerView({ name }: { readonly name: string }) {
   const dc = parameter('dc') || settings.datacenter;
   const live = useLive(
     dc === settings.datacenter ? api('GET /v1/peering/{name}', { name }) : undefined,
   );
+  const services = dc === settings.datacenter ? [importsOf(name), exportsOf(name)] : [];
+  useFollowing([...services, roundTripsOf(name, dc)]);
   const { row } = useStandings()(name, dc);
   const isSite = row?.Kind === 'site';
   const isManaged = dc === settings.datacenter && live.error?.status !== 404;
@@ -72,7 +79,7 @@ export function PeerView({ name }: { readonly name: string }) {
       ) : (
         <Distant name={name} dc={dc} />
       )}
-      {(isSite || row?.Line) && <RoundTrip line={row?.Line} />}
+      {(isSite || row?.Line) && <RoundTrip name={name} dc={dc} line={row?.Line} />}
       <RecordedCalls
         title={`Calls from ${name}`}
         question={{ caller: `*@${name}`, dc }}
@@ -115,10 +122,7 @@ function NoneShown({ count = 0 }: { readonly count: number | undefined }) {
 
 function Details({ peering, isSite }: { readonly peering: Peering; readonly isSite: boolean }) {
   const { Name: name, StreamStatus: stream, Remote, PeerServerAddresses: dialed = [] } = peering;
-  const imported = useLive(
-    api('GET /v1/internal/ui/services', { peer: name }) as Target<readonly ServiceSummary[] | null>,
-  );
-  const exported = useLive(api('GET /v1/internal/ui/exported-services', { peer: name }));
+  const [imported, exported] = [useLive(importsOf(name)), useLive(exportsOf(name))];
   const standing = useStandings()(name, settings.datacenter);
   const { health, text, isOnline: isActive } = stateOf(peering, standing);
   const byName = <Row extends { readonly Name: string }>(rows: readonly Row[]) =>

@@ -1,0 +1,38 @@
+/**
+ * The dialogs that change something. Each shows its name in `data-change`, and needs a row in the table
+ * of test/interop/page/dialogs, which checks that its button and its command leave equal states.
+ */
+export type ChangeName =
+  | 'accept-warning'
+  | 'accept-warnings'
+  | 'take-back-acceptance'
+  | 'back-up'
+  | 'add-keeper'
+  | 'remove-keeper'
+  | 'invite-machine'
+  | 'revoke-invitation'
+  | 'expel-machine'
+  | 'remove-site'
+  | 'transfer-leader'
+  | 'remove-raft-peer'
+  | 'switch-maintenance'
+  | 'force-leave-node'
+  | 'deregister-node'
+  | 'end-session'
+  | 'add-peer'
+  | 'end-peering'
+  | 'save-key'
+  | 'delete-key'
+  | 'delete-folder'
+  | 'copy-or-move-keys'
+  | 'copy-differences'
+  | 'import-keys'
+  | 'undo-keys'
+  | 'undo-history'
+  | 'save-intention'
+  | 'allow-call'
+  | 'delete-intention'
+  | 'save-entry'
+  | 'delete-entry'
+  | 'save-acl-object'
+  | 'delete-acl-object';
