@@ -11,13 +11,11 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
-import { readInvitation } from '../../src/federation/joining/invitation.ts';
-import { createNodeWorld } from '../../src/world/node/node-world.ts';
 import { setup as build } from '../interop/build.ts';
 import { killProgram, NETWORK, type Program, pause, until } from '../interop/program.ts';
 import { Hosts, READY_MS } from '../interop/started-nodes.ts';
 import { cpuNs, residentMib } from './gossip/usage.ts';
-import { StandIn } from './sites/stand-in.ts';
+import { joinStandIns } from './sites/stand-in.ts';
 
 const { values } = parseArgs({
   options: {
@@ -27,7 +25,6 @@ const { values } = parseArgs({
 });
 const [SITES, SECONDS] = [Number(values.sites), Number(values.seconds)];
 const [SERVICE_PORT, REACH_PORT, SESSIONS, GATEWAYS] = [19_060, 19_061, 20, 2];
-const JOINS_AT_ONCE = 5;
 const RETURN_LIMIT_MS = 300_000;
 const hosts = new Hosts();
 const service = createServer((socket) => socket.on('error', () => {}).pipe(socket));
@@ -150,15 +147,12 @@ try {
   const invitation = await first.output('federation invite -untrusted shop-0');
   await shop.start(`-join=${invitation} -address=${addressOf(3)}`);
 
-  const [world, beganMs, standIns] = [createNodeWorld(), performance.now(), [] as StandIn[]];
+  const beganMs = performance.now();
   const names = Array.from({ length: SITES - 1 }, (_, at) => `shop-${at + 1}`);
-  const join = async (name: string): Promise<void> => {
+  const standIns = await joinStandIns(names, async (name) => {
     const path = `operator/federation/invitations?kind=site&name=${name}`;
-    const { Invitation } = await ask<{ Invitation: string }>('PUT', path);
-    standIns.push(await StandIn.join(world, readInvitation(Invitation)));
-  };
-  for (let at = 0; at < names.length; at += JOINS_AT_ONCE)
-    await Promise.all(names.slice(at, at + JOINS_AT_ONCE).map(join));
+    return (await ask<{ Invitation: string }>('PUT', path)).Invitation;
+  });
   const joinMs = (performance.now() - beganMs) / names.length;
   const fleet = `hub = "hub"
     group "shops" { sites = ${JSON.stringify(['shop-0', ...names])} }

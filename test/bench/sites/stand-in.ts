@@ -15,8 +15,9 @@ import {
 } from '../../../machines/sites/site-link.ts';
 import { splitHostPort } from '../../../src/base/text/host-port.ts';
 import { SECOND_MS } from '../../../src/base/time.ts';
+import { MOBIUS_VERSION } from '../../../src/base/version.ts';
 import { createAuthority, proofOf } from '../../../src/federation/joining/authority.ts';
-import type { Invitation } from '../../../src/federation/joining/invitation.ts';
+import { type Invitation, readInvitation } from '../../../src/federation/joining/invitation.ts';
 import { redeem } from '../../../src/federation/joining/redeem.ts';
 import type { Tunnel, TunnelOwner } from '../../../src/federation/paths/tunnel.ts';
 import { dialFault } from '../../../src/federation/sites/faults.ts';
@@ -29,6 +30,8 @@ import {
   type GatewayKey,
 } from '../../../src/federation/sites/tunnels/opening.ts';
 import { siteGatewayId } from '../../../src/federation/sites/tunnels/rules.ts';
+import { ReleaseCount } from '../../../src/model/federation/overview.ts';
+import type { LinkDetails } from '../../../src/model/federation/site.ts';
 import { TrustBundle } from '../../../src/model/peering/peering.ts';
 import { randomUuid } from '../../../src/model/uuid.ts';
 import {
@@ -41,14 +44,46 @@ import {
 } from '../../../src/server/peering/messages.ts';
 import { MessageReader } from '../../../src/wire/grpc/frames.ts';
 import { turnAway } from '../../../src/world/join.ts';
+import { createNodeWorld } from '../../../src/world/node/node-world.ts';
 import type { ByteStream, World } from '../../../src/world/world.ts';
 import { reportGateways } from '../../support/federation/site-gateway.ts';
 
 const REPORT_AGAIN_MS = 30 * SECOND_MS;
 const HEARTBEAT_MS = 40 * SECOND_MS;
 const MESSAGE_BYTES_MAX = 1024 * 1024;
+const JOINS_AT_ONCE = 5;
+/** On a busy machine, a hub does not answer every join in time. */
+const JOIN_TRIES = 3;
 
-export class StandIn {
+/** `invite` makes the invitation for a site of that name. */
+export async function joinStandIns(
+  names: readonly string[],
+  invite: (name: string) => Promise<string>,
+): Promise<readonly StandIn[]> {
+  const [world, all] = [createNodeWorld(), [] as StandIn[]];
+  const join = async (name: string, tries = JOIN_TRIES): Promise<StandIn> =>
+    StandIn.join(world, readInvitation(await invite(name))).catch((error: unknown) => {
+      if (tries === 1) throw error;
+      return join(name, tries - 1);
+    });
+  for (let at = 0; at < names.length; at += JOINS_AT_ONCE)
+    all.push(...(await Promise.all(names.slice(at, at + JOINS_AT_ONCE).map((one) => join(one)))));
+  return all;
+}
+
+/** What a new site says of itself: its release, and the warning that nobody keeps its backups. */
+function describeNewSite(site: string, hub: string): Partial<LinkDetails> {
+  const Fields = { datacenter: [site], candidate: [hub], isSite: ['true'] };
+  const Releases = [ReleaseCount.of({ Release: MOBIUS_VERSION, Nodes: 1 })];
+  return {
+    Problems: [
+      { Kind: 'backup.no-copy', Key: `backup.no-copy:${site}`, Health: 'warning', Fields },
+    ],
+    Summary: { Releases, Backup: { Store: '', Time: '' }, Ports: [], Offers: [] },
+  };
+}
+
+class StandIn {
   /** The tunnels that have closed or fallen silent. A real site's calls would have had to wait. */
   lostTunnels = 0;
   readonly #world: World;
@@ -154,9 +189,13 @@ export class StandIn {
   }
 
   async #report(link: SiteLink): Promise<void> {
-    const { Places, Tunnels } = await reportGateways(link, [this.#gatewayKey.publicKey], [], true);
-    link.allowRest();
     const { datacenter } = this.#hub;
+    const [keys, details] = [
+      [this.#gatewayKey.publicKey],
+      describeNewSite(this.#own.site, datacenter),
+    ];
+    const { Places, Tunnels } = await reportGateways(link, keys, [], true, details);
+    link.allowRest();
     const place = Places.find(({ Datacenter }) => Datacenter === datacenter);
     if (place) this.#hub = { ...this.#hub, addresses: place.Addresses };
     for (const text of Tunnels?.Addresses.filter((one) => !this.#dialed.has(one)) ?? []) {

@@ -20,12 +20,13 @@ export async function reportGateways(
   Keys: readonly string[],
   Wanted: readonly string[] = [],
   IsQuiet = false,
+  details: Partial<LinkDetails> = {},
 ) {
   const report = SiteReport.of({
     Servers: 1,
     Wanted,
     IsQuiet,
-    Details: LinkDetails.of({ Gateways: { Keys } }),
+    Details: LinkDetails.of({ ...details, Gateways: { Keys } }),
   });
   const limits = { signal: new AbortController().signal, timeoutMs: 15_000 };
   return decode(HubNews, await link.call(SITE_REPORT.name, encode(SiteReport, report), limits));
