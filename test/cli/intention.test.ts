@@ -75,6 +75,15 @@ it('replaces, lists and deletes, also by ID', async () => {
   });
 });
 
+it('deletes by names beside an intention with metadata, which stays', async () => {
+  await run('intention create -meta=ticket=OPS-12 billing ledger');
+  await run('intention create shop ledger');
+  const before = await run('intention get billing ledger');
+  expect(await run('intention delete shop ledger')).toMatchObject({ exit: 0 });
+  expect((await run('intention get shop ledger')).exit).toBe(1);
+  expect(await run('intention get billing ledger')).toEqual(before);
+});
+
 it('reads files, but rejects permissions', async () => {
   await disk.writeFileAtomic('a.json', Buffer.from('{"SourceName":"a","DestinationName":"b"'));
   expect((await run('intention create -file a.json')).exit).toBe(1);

@@ -172,11 +172,15 @@ function upsert(deps: IntentionWriteDeps, options: Intention): Change {
 function removal(deps: IntentionWriteDeps, options: Intention): Change {
   const { SourceName, DestinationName } = options;
   const pair = { source: SourceName, destination: DestinationName };
-  if (exactIntention(deps.store.view(), pair).result === null) {
+  const known = exactIntention(deps.store.view(), pair).result;
+  if (known === null) {
     const names = `source=${JSON.stringify(SourceName)}, destination=${JSON.stringify(DestinationName)}`;
     throw new RpcError(`${ABSENT.intention}: ${names}`);
   }
-  return { mutation: namesOf(options), id: '' };
+  // A write by names takes the IDs from the other intentions, and is refused if they would lose metadata.
+  const sources = serviceIntentions(deps.store.view(), DestinationName).result?.Sources ?? [];
+  const hasMeta = sources.some(({ LegacyMeta }) => Object.keys(LegacyMeta ?? {}).length > 0);
+  return { mutation: hasMeta && known.ID !== '' ? { ID: known.ID } : namesOf(options), id: '' };
 }
 
 function removalById(deps: IntentionWriteDeps, id: string): Change {
