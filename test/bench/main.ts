@@ -18,6 +18,7 @@ const ALTERNATING = new Set([
   'history',
   'idle-places',
   'large-writes',
+  'lines',
   'reads',
   'recorder',
   'slower',

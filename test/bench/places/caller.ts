@@ -13,6 +13,8 @@ const CALLER = requirePeer(goPeer('caller'));
 export interface Entrance {
   readonly place: Place;
   readonly port: number;
+  /** Set if the caller dials another host, and no local port. */
+  readonly address?: string;
 }
 
 interface Load {
@@ -34,12 +36,13 @@ interface Results {
   };
 }
 
-function launch({ place, port }: Entrance, work: string, flags: readonly string[] = []): Program {
-  return place.host.launch([CALLER, `-address=127.0.0.1:${port}`, ...flags, work]);
+function launch(entrance: Entrance, work: string, flags: readonly string[] = []): Program {
+  const { place, port, address = '127.0.0.1' } = entrance;
+  return place.host.launch([CALLER, `-address=${address}:${port}`, ...flags, work]);
 }
 
-export async function startService(place: Place): Promise<void> {
-  await untilPrinted(launch({ place, port: SERVICE_PORT }, 'serve'), 'ready');
+export async function startService(place: Place, address = '127.0.0.1'): Promise<void> {
+  await untilPrinted(launch({ place, address, port: SERVICE_PORT }, 'serve'), 'ready');
 }
 
 export async function runCaller<Work extends keyof Results>(

@@ -39,6 +39,12 @@ export interface Line {
   readonly roundTripMs: number;
   /** The share of packets that are lost in each direction. */
   readonly loss?: number;
+  /** The mean number of packets that are lost in a row. */
+  readonly burst?: number;
+  /** The rate in each direction, and the longest wait for it. Without one, it is as fast as the machine. */
+  readonly kbits?: number;
+  readonly queueMs?: number;
+  readonly seed?: number;
 }
 
 export function requirePeer(peer: Peer): string {
@@ -105,6 +111,7 @@ export class Network {
   #router = 0;
   #line: { readonly program: Program; readonly device: string } | undefined;
   #lineCount = 0;
+  #congestion = 'reno';
 
   constructor(hosts: Hosts, name: string, lineProgram: string, mobius?: Command) {
     this.#hosts = hosts;
@@ -113,8 +120,12 @@ export class Network {
     this.#mobius = mobius;
   }
 
-  /** Creates the hub and these places, with fast lines. */
-  async open(names: readonly string[]): Promise<void> {
+  /**
+   * Creates the hub and these places, with fast lines. Their routes choose the congestion control, since a
+   * namespace may not have every one as its default.
+   */
+  async open(names: readonly string[], congestion = 'reno'): Promise<void> {
+    this.#congestion = congestion;
     this.#router = await this.#createNamespace();
     runIn(this.#router, 'echo 1 >/proc/sys/net/ipv4/ip_forward');
     for (const name of new Set([HUB, ...names])) {
@@ -127,7 +138,7 @@ export class Network {
       runIn(
         pid,
         `ip address add ${subnet}.1/24 dev fast; ip link set fast up
-        ip route add 10.91.0.0/16 via ${subnet}.254`,
+        ip route add 10.91.0.0/16 via ${subnet}.254 congctl ${congestion}`,
       );
       const host = this.#hosts.host(`${this.#name}/${name}`, enter(pid), this.#mobius);
       this.#places.set(name, { name, address: `${subnet}.1`, host, pid });
@@ -141,15 +152,17 @@ export class Network {
   }
 
   /** Gives each place but the hub a new line. Open connections move to it. */
-  async useLines({ roundTripMs, loss = 0 }: Line): Promise<void> {
+  async useLines(line: Line): Promise<void> {
+    const { roundTripMs, loss = 0, burst = 1, kbits = 0, queueMs = 1_000, seed = 1 } = line;
     const device = `line${++this.#lineCount}`;
     const far = [...this.#places.values()].filter(({ name }) => name !== HUB);
-    const program = this.#hosts
-      .host(this.#name, enter(this.#router))
-      .launch([
-        ...[this.#lineProgram, `-delay=${roundTripMs / 2}ms`, `-loss=${loss}`],
-        ...far.flatMap((_, at) => [`${device}-${at}`, `far-${at}`]),
-      ]);
+    const program = this.#hosts.host(this.#name, enter(this.#router)).launch([
+      // A line that waits for a core would add delays of its own.
+      ...['nice', '-n', '-15'],
+      ...[this.#lineProgram, `-delay=${roundTripMs / 2}ms`, `-loss=${loss}`, `-burst=${burst}`],
+      ...[`-kbits=${kbits}`, `-queue=${queueMs}ms`, `-seed=${seed}`],
+      ...far.flatMap((_, at) => [`${device}-${at}`, `far-${at}`]),
+    ]);
     await untilPrinted(program, 'ready');
     for (const [at, { pid, address }] of far.entries()) {
       runIn(
@@ -159,7 +172,7 @@ export class Network {
       runIn(
         pid,
         `ip link set ${device} up txqueuelen 5000
-        ip route replace 10.91.0.0/16 dev ${device} src ${address}`,
+        ip route replace 10.91.0.0/16 dev ${device} src ${address} congctl ${this.#congestion}`,
       );
       runIn(this.#router, `ip route replace ${address}/32 dev ${device}-${at}`);
     }

@@ -25,6 +25,7 @@ var (
 	count    = flag.Int("count", 1, "number of calls, or of connections at a time")
 	every    = flag.Duration("every", 0, "time between the starts of two calls; without it, each waits for the last")
 	duration = flag.Duration("for", time.Second, "time of the measurement")
+	lead     = flag.Duration("lead", 0, "further time that a load or a download runs before it is measured")
 	cpuOf    = flag.String("cpu-of", "", "process IDs whose CPU time is measured, with commas")
 )
 
@@ -143,11 +144,11 @@ func measureLoad(work func(done *atomic.Int64)) {
 		go work(&done)
 	}
 	for began := time.Now(); done.Load() < int64(*count); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > answerLimit {
+		if time.Since(began) > answerLimit+*lead {
 			log.Fatal("the load gets no answer")
 		}
 	}
-	time.Sleep(loadLead)
+	time.Sleep(loadLead + *lead)
 	cpuNs, before, began := readCPUNs(), done.Load(), time.Now()
 	time.Sleep(*duration)
 	report(map[string]any{"count": done.Load() - before, "ms": msSince(began), "cpuNs": readCPUNs() - cpuNs})
@@ -159,7 +160,7 @@ func askBesideDownload() {
 	ask(connection)
 	var bytes atomic.Int64
 	go downloadForever(&bytes)
-	time.Sleep(downloadLead)
+	time.Sleep(downloadLead + *lead)
 	before, began := bytes.Load(), time.Now()
 	check(connection.SetDeadline(began.Add(*duration + answerLimit/2)))
 	sent := make(chan time.Time, *duration/requestEvery)
