@@ -68,6 +68,23 @@ export interface ByteStream {
   findReachedFileLimit?(): number | undefined;
   /** From now on, `write` keeps no reference to its chunk. */
   copyWrites?(): void;
+  /** What TCP knows of its line now; `undefined` on a system that does not tell. */
+  readCongestion?(): Congestion | undefined;
+}
+
+/** The state of the sending half of a TCP connection. */
+export interface Congestion {
+  /** The most bytes that TCP keeps in flight, and how many more it would send at once. That can be negative. */
+  readonly windowBytes: number;
+  readonly roomBytes: number;
+  readonly packetBytes: number;
+  /** The smoothed round trip, in which retransmissions do not count, and the lowest one. */
+  readonly roundTripMs: number;
+  readonly lowestRoundTripMs: number;
+  /** The packets that were sent again since the connection has opened. */
+  readonly retransmissions: number;
+  /** Whether each loss shrinks the window, as with cubic and not with bbr. */
+  readonly yieldsToLoss: boolean;
 }
 
 /** The standard input and output of a process, for a command that passes bytes through. */

@@ -28,6 +28,7 @@ export type { ProgramEnd, ProgramRequest, Programs } from './program-types.ts';
 export type {
   ByteStream,
   CertificateSummary,
+  Congestion,
   Endpoint,
   PeerCertificate,
   StreamListener,

@@ -2,8 +2,11 @@
  * Limits how many bytes a tunnel has in flight, so that a small call does not wait behind a large
  * transfer. TCP alone would take megabytes into its buffers. So the sender puts pings, called
  * marks, between its data, and keeps only as much in flight (the budget) as lengthens their round
- * trip by a half. The rest waits in the streams, which send in rotation.
+ * trip by a half. The rest waits in the streams, which send in rotation. `stalls.ts` keeps the
+ * delays of lost packets from being taken for a queue.
  */
+
+import { Stalls } from './stalls.ts';
 
 /** The lowest budget on an ordinary line. A lower one would slow a transfer wherever delays vary by themselves. */
 const BUDGET_LOW = 32 * 1024;
@@ -14,7 +17,16 @@ const BUDGET_LOW = 32 * 1024;
  */
 const BUDGET_MIN = 12 * 1024;
 const LONG_QUEUE_MS = 125;
-const BUDGET_FIRST = 256 * 1024;
+/**
+ * What leaves before the rate of the line is known. On a thin one, every small call waits for it. A tunnel
+ * allows more, so that the sidecars' first budget passes it at once. Both are above `BUDGET_LOW`, at which a
+ * delay is taken for that of the empty line.
+ */
+const BUDGET_FIRST = { sidecars: 36 * 1024, tunnel: 64 * 1024 } as const;
+/** An unused budget falls to this. Until it first gets there, it grows by `FIRST_GROWTH` times the answered bytes. */
+const BUDGET_RESTING = 256 * 1024;
+const FIRST_GROWTH = 3;
+const GROWTH = 1 / 2;
 const BUDGET_MAX = 16 * 1024 * 1024;
 /**
  * A delay up to this long never counts as a queue. On a fast network, busy processes alone cause
@@ -22,8 +34,19 @@ const BUDGET_MAX = 16 * 1024 * 1024;
  */
 const QUEUE_MIN_MS = 25;
 const MARKS_PER_BUDGET = 8;
-/** TCP counts packets, so shorter slices would waste what a lossy line allows. */
-const SLICE_MIN = 2 * 1024;
+/** It fills two packets, with the headers of both layers. TCP counts packets, so less would waste a lossy line. */
+const SLICE_MIN = 2_750;
+/** The most bytes of a TLS record. Its receiver can read none of them before the last has arrived. */
+const RECORD_BYTES = 16 * 1024;
+/** Timers are too coarse for a shorter pause between slices. */
+const PAUSE_MIN_MS = 2;
+/**
+ * The share of a round trip that may be a queue. While the line stalls, it rises to `stalling` with the
+ * budget: the more packets are in flight, the rarer is an answer that has waited for none of them.
+ */
+const QUEUE_SHARE = { usual: 1 / 2, stalling: 5 / 4, atBudget: 288 * 1024 } as const;
+/** While the line stalls, answers may on average be late by this multiple of the allowed queue. */
+const MEAN_DELAY_FACTOR = 3.5;
 /** After a very late answer, the budget falls at once to this multiple of what would have arrived in time. */
 const LATE_MARGIN = 1.5;
 /** How many ticks of the session a large budget lasts without being used. */
@@ -58,7 +81,9 @@ interface Mark {
 export class Pace {
   readonly #layer: PacedLayer;
   readonly #marks: Mark[] = [];
-  #budget = BUDGET_FIRST;
+  readonly #stalls = new Stalls();
+  #budget: number;
+  #growth = FIRST_GROWTH;
   #sent = 0;
   #marked = 0;
   #confirmed = 0;
@@ -72,6 +97,7 @@ export class Pace {
 
   constructor(layer: PacedLayer) {
     this.#layer = layer;
+    this.#budget = BUDGET_FIRST[layer];
   }
 
   /**
@@ -90,6 +116,27 @@ export class Pace {
     return Math.max(Math.floor(this.#budget / MARKS_PER_BUDGET), SLICE_MIN);
   }
 
+  /**
+   * The pause after a slice of a stream that has had to wait. Slices that leave together share a TLS record,
+   * so their answers return together, and the next ones leave together again. A budget of one record would
+   * then leave the line empty for a whole round trip each time.
+   */
+  get pauseMs(): number {
+    const ms = Math.floor(((this.#baseMs ?? 0) * this.slice) / this.#budget / 2);
+    if (this.slice >= RECORD_BYTES || ms < PAUSE_MIN_MS) return 0;
+    return this.#growth === FIRST_GROWTH ? PAUSE_MIN_MS : ms;
+  }
+
+  /** Whether a transfer must begin slice by slice too. The answers to its first ones show the rate of the line. */
+  get isExploring(): boolean {
+    return this.#budget === BUDGET_FIRST[this.#layer] && this.pauseMs === PAUSE_MIN_MS;
+  }
+
+  /** The bytes until the next ping is due. */
+  get unmarkedRoom(): number {
+    return Math.max(this.slice - (this.#sent - this.#marked), 1);
+  }
+
   get isMarkDue(): boolean {
     return this.#sent - this.#marked >= this.slice;
   }
@@ -100,7 +147,7 @@ export class Pace {
 
   /** Whether further ticks would change nothing. */
   get isSettled(): boolean {
-    return this.#budget <= BUDGET_FIRST;
+    return this.#budget <= BUDGET_RESTING;
   }
 
   /** The round trip without a queue; `undefined` before the first answer. */
@@ -165,14 +212,14 @@ export class Pace {
   }
 
   /**
-   * Lets a budget that is not used fall back to the first one, as TCP does with its window. The line
+   * Lets a budget that is not used fall back, as TCP does with its window. The line
    * may become slow meanwhile, and the next transfer would then block it with the old budget for
    * longer than calls wait. Returns whether it has fallen, which may make a mark due.
    */
   ticked(): boolean {
     this.#unusedTicks = this.#isLimited ? 0 : this.#unusedTicks + 1;
-    if (this.#unusedTicks < UNUSED_TICKS_MAX || this.#budget <= BUDGET_FIRST) return false;
-    this.#budget = Math.max(this.#budget / 2, BUDGET_FIRST);
+    if (this.#unusedTicks < UNUSED_TICKS_MAX || this.#budget <= BUDGET_RESTING) return false;
+    this.#budget = Math.max(this.#budget / 2, BUDGET_RESTING);
     return true;
   }
 
@@ -198,22 +245,34 @@ export class Pace {
     const bytes = mark.sent - this.#confirmed;
     const isLimited = mark.isLimited || this.#isLimited;
     this.#confirmed = mark.sent;
+    const { usual, stalling, atBudget } = QUEUE_SHARE;
+    const stallingShare = Math.max(stalling * Math.min(this.#budget / atBudget, 1), usual);
+    // TCP's own slow start looks like a stall. It is safe to grow through it only if the line was nearly empty.
+    const isFirst = this.#growth === FIRST_GROWTH;
+    const recent = this.#stalls.note(tookMs, nowMs, isFirst ? usual / 2 : stallingShare);
+    const queuedMs = recent?.lowestMs ?? tookMs;
     const isPoor = this.#budget < BUDGET_LOW;
-    const isLate = this.#layer === 'sidecars' && tookMs - (this.#baseMs ?? tookMs) > LONG_QUEUE_MS;
+    const isLate =
+      this.#layer === 'sidecars' && queuedMs - (this.#baseMs ?? queuedMs) > LONG_QUEUE_MS;
     const least = isPoor || isLate ? BUDGET_MIN : BUDGET_LOW;
     // If the delay stays high even with the fewest bytes in flight, this tunnel does not cause it.
     // The network has become slower, and the new round trip is taken as the base.
-    const isLeast = mark.budget === least && this.#budget === least;
-    const baseMs = isLeast ? tookMs : Math.min(this.#baseMs ?? tookMs, tookMs);
+    const isLeast = isLimited && mark.budget === least && this.#budget === least;
+    const baseMs = isLeast ? queuedMs : Math.min(this.#baseMs ?? tookMs, tookMs);
     this.#baseMs = baseMs;
-    const allowedMs = Math.max(baseMs / 2, isPoor ? LONG_QUEUE_MS : QUEUE_MIN_MS);
-    const spare = Math.max(-1, 1 - (tookMs - baseMs) / allowedMs);
-    if (spare > 0 && !mark.isLimited) return true;
-    const stepped = this.#budget + (bytes * spare) / 2;
+    const share = recent ? stallingShare : usual;
+    const allowedMs = Math.max(share * baseMs, isPoor ? LONG_QUEUE_MS : QUEUE_MIN_MS);
+    const meanLateMs = (recent?.meanMs ?? baseMs) - baseMs;
+    const lateMs = Math.max(queuedMs - baseMs, meanLateMs / MEAN_DELAY_FACTOR);
+    const spare = Math.max(-1, 1 - lateMs / allowedMs);
+    const isVeryLate = tookMs - baseMs > MEAN_DELAY_FACTOR * allowedMs;
+    if (spare > 0 && (!mark.isLimited || isVeryLate)) return true;
+    if ((spare < 0 && isLimited) || this.#budget >= BUDGET_RESTING) this.#growth = GROWTH;
+    const stepped = this.#budget + bytes * spare * (spare > 0 ? this.#growth : GROWTH);
     // By steps alone, a budget that is twenty times too large would refill the queue for many seconds.
     const inTimeMs = baseMs + Math.max(allowedMs, LONG_QUEUE_MS);
     const fitting =
-      isLimited && isLate ? (LATE_MARGIN * mark.budget * inTimeMs) / tookMs : Infinity;
+      isLimited && isLate ? (LATE_MARGIN * mark.budget * inTimeMs) / queuedMs : Infinity;
     this.#budget = Math.max(Math.min(stepped, fitting, BUDGET_MAX), least);
     return true;
   }

@@ -45,6 +45,8 @@ export class FrameSender {
   readonly #options: SenderOptions;
   readonly #waiting = new Set<TunnelStream>();
   #isFlushDue = false;
+  /** Set during the pause after a slice, as `Pace.pauseMs`. */
+  #isPausing = false;
   #doubtsDelay = false;
   #isStopped = false;
 
@@ -109,7 +111,8 @@ export class FrameSender {
   offer(stream: TunnelStream, bytes: Uint8Array): number {
     const { room } = this.pace;
     const isSmall = bytes.length <= SMALL_BYTES && room > -OVERDRAFT_BYTES;
-    const size = isSmall ? bytes.length : this.#waiting.size > 0 ? 0 : Math.min(bytes.length, room);
+    const mustWait = this.#waiting.size > 0 || this.#isPausing || this.pace.isExploring;
+    const size = isSmall ? bytes.length : mustWait ? 0 : Math.min(bytes.length, room);
     for (let at = 0; at < size; ) {
       const end = Math.min(at + this.pace.slice, size);
       this.#sendData(stream, bytes.subarray(at, end));
@@ -139,6 +142,16 @@ export class FrameSender {
     if (this.pace.isMarkDue) this.ping();
   }
 
+  #pause(): void {
+    const { pauseMs } = this.pace;
+    if (pauseMs === 0) return;
+    this.#isPausing = true;
+    this.#clock.setTimeout(() => {
+      this.#isPausing = false;
+      if (this.#waiting.size > 0) this.#flushSoon();
+    }, pauseMs);
+  }
+
   #flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
@@ -152,10 +165,14 @@ export class FrameSender {
    */
   #flush(): void {
     for (const stream of this.#waiting) {
-      const size = Math.min(this.pace.room, this.pace.slice);
-      if (size <= 0) break;
+      const { room, unmarkedRoom } = this.pace;
+      if (room <= 0 || this.#isPausing) break;
       this.#waiting.delete(stream);
-      stream.takeTurn(size, (part) => this.#sendData(stream, part));
+      // A slice may exceed the budget, since a part of one would leave a packet half empty.
+      stream.takeTurn(unmarkedRoom, (part) => {
+        this.#sendData(stream, part);
+        if (part.length === unmarkedRoom) this.#pause();
+      });
     }
     this.#isFlushDue = false;
     flushOutput();
