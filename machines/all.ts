@@ -48,6 +48,7 @@ import { pathMachine } from './gateway/path.ts';
 import { pathsMachine } from './gateway/paths.ts';
 import { proxyLoginMachine } from './gateway/proxy-login.ts';
 import { siteTunnelsMachine } from './gateway/site-tunnels.ts';
+import { subflowsMachine } from './gateway/subflows.ts';
 import { tunnelMachine } from './gateway/tunnel.ts';
 import { memberMachine } from './gossip/member.ts';
 import { poolMachine } from './gossip/pool.ts';
@@ -222,6 +223,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   admissionMachine,
   pathMachine,
   laneMachine,
+  subflowsMachine,
   rollingRestartMachine,
   groupRestartMachine,
   demoMachine,

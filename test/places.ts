@@ -17,7 +17,7 @@ export const BEFORE_RELEASE = `
   federation/moves federation/packets- federation/rotation
 
   mesh/envoy- mesh/gateway-setups mesh/mesh-across-datacenters mesh/pods mesh/transparent
-  mesh/many-names mesh/vault-ca mesh/many-withdrawn
+  mesh/like-tcp-lossy mesh/many-names mesh/vault-ca mesh/many-withdrawn
 
   page/agreement page/changes page/dialogs page/fleet page/inspector page/outages page/page-proxies
   page/sites page/web-page

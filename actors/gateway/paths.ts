@@ -47,7 +47,9 @@ import { Resumptions } from '../../src/federation/paths/resumptions.ts';
 import type { PathTable } from '../../src/federation/paths/table.ts';
 import { type GatewayEndpoint, topologyOf } from '../../src/federation/paths/topology.ts';
 import {
+  acceptGateway,
   acceptTunnel,
+  dialGateway,
   dialTunnel,
   type Greeting,
   type Tunnel,
@@ -57,7 +59,12 @@ import {
 import { senderOf } from '../../src/model/ip.ts';
 import { datacenterOf } from '../../src/wire/tunnel/gateway-id.ts';
 import { LANE_RESUMPTION } from '../../src/wire/tunnel/lane.ts';
-import { LANE_ALPN, type PathReport, type TunnelMessage } from '../../src/wire/tunnel/messages.ts';
+import {
+  LANE_ALPN,
+  type PathReport,
+  SUBFLOW_ALPN,
+  type TunnelMessage,
+} from '../../src/wire/tunnel/messages.ts';
 import { GATEWAY_RESUMPTION, ResumableStreams } from '../../src/wire/tunnel/resumable.ts';
 import type { StreamUse } from '../../src/wire/tunnel/session.ts';
 import type { WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
@@ -75,6 +82,7 @@ import {
   greetingEvent,
 } from './admission.ts';
 import { Lanes } from './lanes.ts';
+import { Subflows } from './subflows.ts';
 import { changeOf, failureOfDial, TunnelTable } from './tunnel.ts';
 
 /**
@@ -118,6 +126,7 @@ export class Paths implements PathFinder {
   );
   readonly #resumptions: Resumptions;
   readonly #lanes: Lanes;
+  readonly #subflows: Subflows;
   readonly #warn: LimitedWarnings;
   readonly #handshakes = new FairShare<ByteStream>(HANDSHAKES_MAX);
   /** Counts the connections to each datacenter, so that equally good tunnels are used in rotation. */
@@ -165,6 +174,10 @@ export class Paths implements PathFinder {
     const streams = new ResumableStreams(world, GATEWAY_RESUMPTION, windows);
     this.#resumptions = new Resumptions(streams);
     this.#owner = this.#ownerOf(admission, windows);
+    this.#subflows = new Subflows({
+      ...{ world, parent, log },
+      dial: (_, to) => dialGateway(networkFor(to), this.#owner, to, [SUBFLOW_ALPN]),
+    });
     this.#lanes = new Lanes({
       ...{ parent, log, clock, tunnels, networkFor },
       streams: new ResumableStreams(world, LANE_RESUMPTION, windows),
@@ -277,10 +290,7 @@ export class Paths implements PathFinder {
   acceptTunnel(stream: ByteStream, from: string, protocols: readonly string[]): void {
     const sender = senderOf(from);
     for (const evicted of this.#handshakes.add(sender, stream)) evicted.destroy();
-    const accepting: Promise<unknown> = protocols.includes(LANE_ALPN)
-      ? this.#lanes.accept(stream, protocols)
-      : acceptTunnel(this.#deps.world.network, this.#owner, stream, from);
-    void accepting.then(
+    void this.#accept(stream, from, protocols).then(
       () => this.#handshakes.remove(sender, stream),
       (error) => {
         const isEvicted = !this.#handshakes.remove(sender, stream);
@@ -288,6 +298,13 @@ export class Paths implements PathFinder {
         this.#warn('tunnel refused', from, { from, reason });
       },
     );
+  }
+
+  #accept(stream: ByteStream, from: string, protocols: readonly string[]): Promise<unknown> {
+    const { network } = this.#deps.world;
+    if (protocols.includes(LANE_ALPN)) return this.#lanes.accept(stream, protocols);
+    if (!protocols.includes(SUBFLOW_ALPN)) return acceptTunnel(network, this.#owner, stream, from);
+    return acceptGateway(network, this.#owner, stream).then((one) => this.#subflows.accept(one));
   }
 
   /** The tunnel in or beside which a resumable connection is carried. */
@@ -391,6 +408,7 @@ export class Paths implements PathFinder {
         const from = { tunnel: tunnels.numberOf(tunnel), datacenter: tunnel.datacenter };
         if (message.type === 'progress')
           this.#postToAdmission({ type: 'log.grown', progress: message.progress, ...from });
+        else if (message.type === 'subflows') this.#subflows.ask(tunnel, message);
         else if (message.type !== 'lanes') this.#received(from.tunnel, message);
         else if (tunnel.peer.role === 'gateway') this.#lanes.want(tunnel, message.cores);
       },
@@ -421,8 +439,10 @@ export class Paths implements PathFinder {
     const { datacenter, error, endpoint, peer, session } = tunnel;
     const isNew = !this.#logged.has(tunnel);
     this.#logged.add(tunnel);
-    if (datacenter !== this.#table.topology.datacenter)
+    if (datacenter !== this.#table.topology.datacenter) {
       this.#deps.lines.countSession(datacenter, session.meter);
+      this.#subflows.changed(tunnel);
+    }
     if (!isNew || error !== undefined) {
       const number = this.#tunnels.numberOf(tunnel);
       this.#postToAdmission({ type: changeOf(tunnel), tunnel: number, datacenter });

@@ -1,7 +1,7 @@
 /**
  * Binds the chart `site-tunnels` to the gateway's tunnels for untrusted sites. They have the frames and
  * the greeting of all tunnels, but nothing in common with `paths`: a site is offered no path, sends no
- * message but `leaving`, and its connections get only what `SiteBoundary` allows.
+ * message but `leaving` and `subflows`, and its connections get only what `SiteBoundary` allows.
  */
 
 import { type Actor, type AnyActorRef, createActor, fromPromise } from 'xstate';
@@ -35,8 +35,10 @@ import {
 import { LINK_LIMITS, STRANGERS_MAX } from '../../src/federation/sites/limits.ts';
 import { OpenSiteTunnels } from '../../src/federation/sites/tunnels/open.ts';
 import {
+  acceptSiteGateway,
   acceptSiteTunnel,
   createGatewayKey,
+  dialHubGateway,
   dialSiteTunnel,
   type GatewayKey,
   type Stranger,
@@ -52,7 +54,7 @@ import {
 import { senderOf } from '../../src/model/ip.ts';
 import { datacenterOf } from '../../src/wire/tunnel/gateway-id.ts';
 import { GREETING_BYTES_MAX } from '../../src/wire/tunnel/limits.ts';
-import { SIBLING_ALPN, SITE_TUNNEL_ALPN } from '../../src/wire/tunnel/messages.ts';
+import { SIBLING_ALPN, SITE_TUNNEL_ALPN, SUBFLOW_ALPN } from '../../src/wire/tunnel/messages.ts';
 import type { WindowBudget } from '../../src/wire/tunnel/window-budget.ts';
 import type { Log } from '../../src/world/log/log.ts';
 import { type LimitedWarnings, limitedWarnings } from '../../src/world/log/repeats.ts';
@@ -60,6 +62,7 @@ import { soon } from '../../src/world/microtask.ts';
 import type { ByteStream, Network, ProxyLogin } from '../../src/world/world.ts';
 import { mayOutliveParent } from '../ended-parent.ts';
 import type { TunnelSettings } from './paths.ts';
+import { Subflows } from './subflows.ts';
 import { TunnelTable } from './tunnel.ts';
 
 /** Short enough for a NAT that forgets a flow after a minute, even if one ping is delayed. */
@@ -92,6 +95,7 @@ export class SiteTunnels implements SitePaths {
   readonly #domain: string;
   readonly #open: OpenSiteTunnels;
   readonly #dialed: TunnelTable;
+  readonly #subflows: Subflows;
   readonly #passed: PassedTunnels;
   readonly #strangers = new FairShare<Stranger>(STRANGERS_MAX);
   readonly #warn: LimitedWarnings;
@@ -122,6 +126,13 @@ export class SiteTunnels implements SitePaths {
     this.#passed = new PassedTunnels(world.network);
     this.#warn = limitedWarnings(log, world.clock);
     this.failing = new FailingHops<SiteHop>(world.clock, ({ gateway }) => gateway);
+    this.#subflows = new Subflows({
+      ...{ world, log, parent: deps.parent },
+      dial: async ({ peer }, endpoint) => {
+        const far = withProxy(world, deps.proxyLogin);
+        return dialHubGateway(far, this.#ownSite, { endpoint, gateway: peer.id }, [SUBFLOW_ALPN]);
+      },
+    });
     this.#dialed = new TunnelTable({
       networkFor: (to) =>
         (to.datacenter === datacenter ? world : withProxy(world, deps.proxyLogin)).network,
@@ -348,16 +359,17 @@ export class SiteTunnels implements SitePaths {
     }
     if (await this.#passed.pass(stream, protocols, this.#open.usableTo(this.#datacenter))) return;
     const keysOf = (site: string) => (this.#admits && this.#boundary.placeNamed(site)?.keys) || [];
-    await acceptSiteTunnel(world, this.#ownerFor('site'), stranger, keysOf);
+    const owner = this.#ownerFor('site');
+    if (!protocols.includes(SUBFLOW_ALPN)) await acceptSiteTunnel(world, owner, stranger, keysOf);
+    else
+      await this.#subflows.accept((await acceptSiteGateway(world, owner, stranger, keysOf)).secure);
   }
 
   async #dial(network: Network, endpoint: GatewayEndpoint): Promise<Tunnel> {
     const { world } = this.#deps;
-    const { hub } = this.#boundary.rules;
     if (endpoint.datacenter === this.#datacenter)
       return dialTunnel(network, this.#ownerFor('sibling'), endpoint);
-    if (hub === undefined) throw new Error('this is not a gateway of a site');
-    const own = { site: this.#datacenter, keyPem: this.#ownKey.keyPem, authority: hub.authority };
+    const own = this.#ownSite;
     const to = { endpoint, gateway: this.#open.findAwaitedAt(endpoint) };
     return dialSiteTunnel({ network, clock: world.clock }, this.#ownerFor('hub'), own, to);
   }
@@ -378,8 +390,10 @@ export class SiteTunnels implements SitePaths {
         if (!this.#mayStay(kind, peer)) return 'it is not admitted';
         return this.#open.makeRoomFor(peer.id) ? undefined : 'it has too many tunnels';
       },
-      message: (tunnel, { type }) => {
+      message: (tunnel, message) => {
+        const { type } = message;
         if (type === 'leaving') this.#open.noteLeaving(tunnel);
+        else if (type === 'subflows') this.#subflows.ask(tunnel, message);
         else
           tunnel.close(`the other side has sent ${type}, which a tunnel for sites does not have`);
       },
@@ -400,11 +414,18 @@ export class SiteTunnels implements SitePaths {
       for (const [stream, heardAtMs] of [...(this.#doubtful.get(tunnel) ?? [])])
         if (heardAtMs === session.heardAtMs) stream.reset();
     } else this.#throughServers.delete(place);
+    if (place !== this.#datacenter) this.#subflows.changed(tunnel);
     this.#passed.changed(tunnel);
     if (endpoint !== undefined) this.#dialed.changed(tunnel);
     if (this.#open.changed(tunnel)) this.#post({ type: 'tunnel.changed', place });
     for (const [wake, { to = '' }] of this.#waiting)
       if (place === this.#datacenter || place === this.#boundary.nextPlaceTo(to)) wake();
+  }
+
+  get #ownSite() {
+    const { hub } = this.#boundary.rules;
+    if (hub === undefined) throw new Error('this is not a gateway of a site');
+    return { site: this.#datacenter, keyPem: this.#ownKey.keyPem, authority: hub.authority };
   }
 
   get #ownKey(): GatewayKey {

@@ -18,7 +18,7 @@ export const TIMERS: Readonly<Record<string, string>> = {
     src/server/sites/forwarding:1 src/server/sites/hub-end:1 src/wire/calls/session:2 src/wire/grpc/server:2
     src/wire/http/agent-client:1 src/wire/http/client:1 src/wire/http/recent-reads:1 src/wire/s3/exchange:2
     src/wire/s3/failures:1 src/wire/tunnel/resumable-connection:1 src/wire/tunnel/resumable:1 src/wire/tunnel/sender:2
-    src/wire/tunnel/session:4 src/wire/yamux/session:2 actors/federation/packet-links:1
+    src/wire/tunnel/session:4 src/wire/tunnel/spread:1 src/wire/tunnel/subflow:1 src/wire/yamux/session:2 actors/federation/packet-links:1
     actors/federation/wanfed-transport:1 actors/gossip/exchanges:2 actors/gossip/socket-transport:2
     actors/port/connections:1 actors/raft/inbound:2 actors/raft/peer-connection:2 actors/raft/peer:1`,
   'It belongs to one request, and ends with it.': `

@@ -123,7 +123,19 @@ export async function dialTunnel(
   owner: TunnelOwner,
   endpoint: GatewayEndpoint,
 ): Promise<Tunnel> {
+  const secure = await dialGateway(network, owner, endpoint);
+  return greet(owner, secure, { endpoint, from: endpoint.address.host });
+}
+
+/** Opens the secure connection of a tunnel, or with `SUBFLOW_ALPN` among `asked` that of a subflow. */
+export async function dialGateway(
+  network: TunnelNetwork,
+  owner: TunnelOwner,
+  endpoint: GatewayEndpoint,
+  asked: readonly string[] = [],
+): Promise<ByteStream> {
   const material = await owner.trust.material();
+  const options = tlsOptions(material, owner.protocol);
   const plain = await network.connectTcp({
     ...endpoint.address,
     timeoutMs: CONNECT_MS,
@@ -131,14 +143,15 @@ export async function dialTunnel(
     hasHeartbeat: true,
   });
   const secure = await network.tlsClient(plain, {
-    ...tlsOptions(material, owner.protocol),
+    ...options,
+    alpn: [...options.alpn, ...asked],
     servername: `server.${endpoint.datacenter}.${owner.domain}`,
     // TLS checks only the chain, because a server's name and a gateway's name both count.
     // `findCertificateRefusal` checks the name before anything is sent.
     verify: 'chain',
   });
   const refusal = findCertificateRefusal(owner, secure.tls, endpoint.datacenter);
-  if (refusal === undefined) return greet(owner, secure, { endpoint, from: endpoint.address.host });
+  if (refusal === undefined) return secure;
   secure.destroy();
   throw new Error(refusal);
 }
@@ -153,6 +166,15 @@ export async function acceptTunnel(
   stream: ByteStream,
   from = stream.remote.address,
 ): Promise<Tunnel> {
+  return greet(owner, await acceptGateway(network, owner, stream), { endpoint: undefined, from });
+}
+
+/** Accepts the secure connection of a tunnel or a subflow, if its certificate counts. */
+export async function acceptGateway(
+  network: TunnelNetwork,
+  owner: TunnelOwner,
+  stream: ByteStream,
+): Promise<ByteStream> {
   const material = await owner.trust.material().catch((error: unknown) => {
     stream.destroy();
     throw error;
@@ -163,7 +185,7 @@ export async function acceptTunnel(
   } as const;
   const secure = await network.tlsServer(stream, options);
   const refusal = refusalOfCaller(owner, secure.tls);
-  if (refusal === undefined) return greet(owner, secure, { endpoint: undefined, from });
+  if (refusal === undefined) return secure;
   await turnAway(owner.clock, secure, refusal);
   throw new Error(refusal);
 }

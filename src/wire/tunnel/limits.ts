@@ -27,6 +27,9 @@ export const PATH_GATEWAYS_MAX = 16;
 /** The most cores for the traffic between two gateways: one for the tunnel, and one for each lane. */
 export const LANE_CORES_MAX = 8;
 
+/** The most further connections over which the transfers of one tunnel spread on a lossy line. */
+export const SUBFLOWS_MAX = 8;
+
 /** The most key digests of its datacenter's servers that a host lists in its greeting. */
 export const SERVERS_MAX = 32;
 /**

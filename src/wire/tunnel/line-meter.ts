@@ -65,6 +65,11 @@ export class LineMeter {
     this.#countHeaders(this.#lastUse.received, bytes);
   }
 
+  /** Counts the handshakes, a write or a read of a subflow. Those carry only calls. */
+  countSubflow(bytes: number | 'opening'): void {
+    this.#tally.calls += bytes === 'opening' ? OPENING_BYTES : estimateLineBytes(bytes);
+  }
+
   #countHeaders(use: LineUse, bytes: number): void {
     this.#tally[use] += estimateLineBytes(bytes) - bytes;
   }

@@ -12,6 +12,7 @@
  *     offers           <->    offers            the datacenters to which the sender has a path
  *     leaving          <->    leaving           the sender shuts down: open no new streams
  *     lanes            <->    lanes             the sender is overloaded: open lanes beside the tunnel
+ *     subflows         <->    subflows          loss holds a transfer back: open subflows for it
  *
  *     or, from a gateway to a server, at any time:
  *                      <--    ways              the gateway's path to each datacenter
@@ -30,11 +31,14 @@ import {
   LANE_CORES_MAX,
   PATH_GATEWAYS_MAX,
   SERVERS_MAX,
+  SUBFLOWS_MAX,
   structureViolation,
 } from './limits.ts';
 
 export const TUNNEL_ALPN = 'mobius/tunnel';
 export const LANE_ALPN = 'mobius/lane';
+/** Named after the protocol of a tunnel, it asks for a subflow of such a tunnel. */
+export const SUBFLOW_ALPN = 'mobius/subflow';
 /** A tunnel from a gateway of an untrusted site to one of its hub. */
 export const SITE_TUNNEL_ALPN = 'mobius/site-tunnel';
 /** A tunnel between two gateways of one datacenter that carries only the calls of sites. */
@@ -173,6 +177,12 @@ const MESSAGES = {
   lanes: z.object({
     type: z.literal('lanes'),
     cores: z.int().check(z.gte(2), z.lte(LANE_CORES_MAX)),
+  }),
+  /** The sender wants so many subflows to be open. The acceptor adds the ticket that each must show. */
+  subflows: z.object({
+    type: z.literal('subflows'),
+    count: z.int().check(z.gte(1), z.lte(SUBFLOWS_MAX)),
+    ticket: z.optional(z.string().check(z.regex(/^[0-9a-f]{32}$/))),
   }),
   /** The only message in a lane: the sender has accepted the other end. */
   ready: z.object({ type: z.literal('ready') }),

@@ -13,7 +13,9 @@ import { GREETING_BYTES_MAX, MESSAGE_BYTES_MAX } from './limits.ts';
 import { LineMeter } from './line-meter.ts';
 import { decodeMessage, decodeVisited, type TunnelMessage } from './messages.ts';
 import type { Pace } from './pace.ts';
+import { ArrivingPiece, PIECE_FLAG } from './pieces.ts';
 import { FrameSender } from './sender.ts';
+import { Spread, type SpreadListener } from './spread.ts';
 import { SIGNAL_FLAGS, type Signal, type StreamCarrier, TunnelStream } from './stream.ts';
 import { GATEWAY_WINDOW_BYTES, WindowBudget } from './window-budget.ts';
 
@@ -69,11 +71,12 @@ export interface TunnelOptions {
 }
 
 /**
- * Where the payload of the current frame goes: to a stream, into the buffer for a message or a
+ * Where the payload of the current frame goes: to a stream, into the buffer for a piece, a message or a
  * stream's first frame, or nowhere.
  */
 type Target =
   | TunnelStream
+  | ArrivingPiece
   | { readonly id: number; readonly use: StreamUse; readonly text: Buffer; filled: number }
   | undefined;
 
@@ -94,6 +97,7 @@ export class TunnelSession implements StreamCarrier {
   readonly #sender: FrameSender;
   readonly #pace: Pace;
   readonly #streams = new Map<number, TunnelStream>();
+  #spread: Spread | undefined;
   #target: Target;
   #nextId: number;
   readonly #windows: WindowBudget;
@@ -221,6 +225,16 @@ export class TunnelSession implements StreamCarrier {
     this.#allowance = undefined;
   }
 
+  /** Lets transfers take subflows. Returns `undefined` if the system does not tell what its TCP measures. */
+  allowSpread(judged: SpreadListener): Spread | undefined {
+    const { connection, clock } = this.#options;
+    if (connection.readCongestion?.() === undefined) return undefined;
+    const own = { sender: this.#sender, windows: this.#windows, streams: this.#streams };
+    const fail = (what: string): void => this.#fail(what);
+    this.#spread ??= new Spread({ ...own, connection, clock, meter: this.meter, fail }, judged);
+    return this.#spread;
+  }
+
   get streamCount(): number {
     return this.#streams.size;
   }
@@ -254,6 +268,7 @@ export class TunnelSession implements StreamCarrier {
     this.#parser.stop();
     clock.clearTimeout(this.#timer);
     this.#sender.stop();
+    this.#spread?.close();
     for (const stream of [...this.#streams.values()]) stream.close(error);
     connection.destroy();
     listener.closed(error);
@@ -262,20 +277,22 @@ export class TunnelSession implements StreamCarrier {
   // The methods below are called by the streams of this session.
 
   offer(stream: TunnelStream, bytes: Uint8Array): number {
-    return this.#sender.offer(stream, bytes);
+    return (this.#spread ?? this.#sender).offer(stream, bytes);
   }
 
   wait(stream: TunnelStream): void {
-    this.#sender.wait(stream);
+    (this.#spread ?? this.#sender).wait(stream);
   }
 
-  signal({ id }: TunnelStream, what: Signal, granted: number): void {
-    this.#sender.send(FRAME.windowUpdate, SIGNAL_FLAGS[what], id, granted);
+  signal(stream: TunnelStream, what: Signal, granted: number): void {
+    if (this.#spread?.signal(stream, SIGNAL_FLAGS[what])) return;
+    this.#sender.send(FRAME.windowUpdate, SIGNAL_FLAGS[what], stream.id, granted);
   }
 
   finished(stream: TunnelStream): void {
     this.#streams.delete(stream.id);
     this.#sender.forget(stream);
+    this.#spread?.forget(stream);
   }
 
   // The methods below read the frames that arrive.
@@ -289,7 +306,8 @@ export class TunnelSession implements StreamCarrier {
     this.meter.countRead(chunk.length);
   }
 
-  #frame({ version, type, flags, streamId: id, length }: YamuxHeader): boolean {
+  #frame(header: YamuxHeader): boolean {
+    const { version, type, flags, streamId: id, length } = header;
     this.#target = undefined;
     if (this.#allowance !== undefined) {
       this.#allowance -= HEADER_BYTES + (type === FRAME.data ? length : 0);
@@ -303,7 +321,8 @@ export class TunnelSession implements StreamCarrier {
       this.#fail(`a frame of version ${version}, type ${type}`);
     else if (type === FRAME.ping) {
       if (!this.#sender.pinged(flags, length)) this.#fail('a stray answer');
-    } else if (type === FRAME.windowUpdate) this.#streams.get(id)?.signalled(flags, length);
+    } else if (flags === PIECE_FLAG && this.#spread) this.#target = this.#spread.takeHeader(header);
+    else if (type === FRAME.windowUpdate) this.#streams.get(id)?.signalled(flags, length);
     else if (id === 0 || flags & FLAG.syn) this.#expectText(id, flags, length);
     else {
       // Data may still arrive for a stream that this side has reset. It is discarded.
@@ -328,6 +347,11 @@ export class TunnelSession implements StreamCarrier {
     const target = this.#target;
     if (target === undefined || target instanceof TunnelStream) {
       target?.receive(part);
+      return;
+    }
+    if (target instanceof ArrivingPiece) {
+      target.add(part);
+      if (last) this.#spread?.takePiece(target, 'tunnel');
       return;
     }
     // The parts are copied into one buffer, so that a message that arrives byte by byte does not

@@ -7,6 +7,7 @@ import { unmapped } from '../addresses.ts';
 import { endpointText, systemErrorFrom, truncationError } from '../errors.ts';
 import type {
   ByteStream,
+  Congestion,
   Endpoint,
   StreamListener,
   TlsClientOptions,
@@ -19,7 +20,7 @@ import { KEEP_ALIVE } from './direct/handles.ts';
 import { DirectStream } from './direct/stream.ts';
 import { cameAfterEnd, errorBehindEnd, refusesWrites, watchForTruncation } from './false-ends.ts';
 import { SendQueue } from './send-queues.ts';
-import { closeWith } from './system-calls.ts';
+import { closeWith, readCongestion } from './system-calls.ts';
 
 /** Converts the error of a socket into the error that the listener receives. */
 export type ErrorReader = (error: Error) => Error;
@@ -114,6 +115,10 @@ export class NodeStream implements ByteStream {
 
   findReachedFileLimit(): number | undefined {
     return descriptorWatch.findReachedLimit(descriptorOf(this.#socket));
+  }
+
+  readCongestion(): Congestion | undefined {
+    return readCongestion(descriptorOf(this.#carrier ?? this.#socket));
   }
 
   probeSooner(): void {

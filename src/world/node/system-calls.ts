@@ -4,9 +4,22 @@
  * missing, or on another system than Linux, each function here does nothing, and says so.
  */
 
+import type { Congestion } from '../stream-types.ts';
+
 /** Linux has these numbers on the processors for which Node is built, except MIPS. */
 const SOCKET = { level: 1, linger: 13 } as const;
-const TCP = { level: 6, info: 11, closedState: 7 } as const;
+const TCP = { level: 6, info: 11, congestion: 13, closedState: 7 } as const;
+/** The places of the 32-bit fields in `struct tcp_info`. Linux has had the last two since 4.6. */
+const INFO = {
+  packetBytes: 4,
+  unacknowledged: 6,
+  selected: 7,
+  roundTripUs: 17,
+  window: 20,
+  retransmissions: 25,
+  unsentBytes: 36,
+  lowestRoundTripUs: 37,
+} as const;
 const SIOCOUTQ = 0x5411n;
 
 interface Library {
@@ -30,6 +43,10 @@ const LINGER = { reset: bytesOf(Int32Array.of(1, 0)), end: bytesOf(Int32Array.of
 const NUMBER = new Int32Array(1);
 const NUMBER_BYTES = bytesOf(NUMBER);
 const STATE = new Uint8Array(new ArrayBuffer(1));
+
+const FIELDS = new Uint32Array(INFO.lowestRoundTripUs + 1);
+const FIELDS_BYTES = new Uint8Array(FIELDS.buffer);
+const NAME = Buffer.alloc(16);
 
 /** `null`: this Node cannot make the calls. */
 let opened: { readonly functions: Library } | null | undefined;
@@ -91,4 +108,27 @@ export function unacknowledgedBytes(fd: number): number {
   if (calls?.getsockopt(fd, TCP.level, TCP.info, STATE, NUMBER_BYTES) !== 0) return 0;
   if (STATE[0] === TCP.closedState || calls.ioctl(fd, SIOCOUTQ, NUMBER_BYTES) !== 0) return 0;
   return NUMBER[0];
+}
+
+/** The state of a TCP socket's congestion control; `undefined` if that is unknown. */
+export function readCongestion(fd: number): Congestion | undefined {
+  const calls = library();
+  NUMBER[0] = FIELDS_BYTES.length;
+  if (calls?.getsockopt(fd, TCP.level, TCP.info, FIELDS_BYTES, NUMBER_BYTES) !== 0)
+    return undefined;
+  const field = (name: keyof typeof INFO): number => FIELDS[INFO[name]] ?? 0;
+  if (NUMBER[0] < FIELDS_BYTES.length || field('packetBytes') === 0) return undefined;
+  NUMBER[0] = NAME.length;
+  if (calls.getsockopt(fd, TCP.level, TCP.congestion, NAME, NUMBER_BYTES) !== 0) return undefined;
+  // A lost packet still counts, since it is sent again before any new one.
+  const busy = field('unacknowledged') - field('selected');
+  return {
+    windowBytes: field('window') * field('packetBytes'),
+    roomBytes: (field('window') - busy) * field('packetBytes') - field('unsentBytes'),
+    packetBytes: field('packetBytes'),
+    roundTripMs: field('roundTripUs') / 1_000,
+    lowestRoundTripMs: field('lowestRoundTripUs') / 1_000,
+    retransmissions: field('retransmissions'),
+    yieldsToLoss: NAME.toString('latin1', 0, 3) !== 'bbr',
+  };
 }

@@ -3,17 +3,24 @@
  * site and its hub, without agents. The far sidecar's service echoes, or answers "d" with bytes without end.
  */
 
+import { createActor, createMachine } from 'xstate';
+import { type SpreadTunnel, Subflows } from '../../../actors/gateway/subflows.ts';
 import { CallSession } from '../../../src/wire/calls/session.ts';
+import type { TunnelMessage } from '../../../src/wire/tunnel/messages.ts';
 import { ResumableStreams } from '../../../src/wire/tunnel/resumable.ts';
 import { TunnelSession } from '../../../src/wire/tunnel/session.ts';
 import { createWindowBudget } from '../../../src/wire/tunnel/window-budget.ts';
 import { createSeededRandom } from '../../../src/world/simulated/random.ts';
 import { type Due, Timeline } from '../../../src/world/simulated/timeline.ts';
 import type { ByteStream, Clock, TimerId } from '../../../src/world/world.ts';
-import { type LineShape, LossyLine } from '../world/lossy-line.ts';
+import { type LineEnd, type LineShape, LossyLine } from '../world/lossy-line.ts';
 
 const BLOCK = new Uint8Array(64 * 1024);
 const RECORD = { bytes: 16_384, headBytes: 22 };
+const HUB = {
+  ...{ datacenter: 'hub', text: 'hub:8443', takesTunnels: true },
+  address: { host: 'hub', port: 8443 },
+};
 const ignore = (): void => {};
 
 /** A clock for hundreds of thousands of timers. */
@@ -97,7 +104,16 @@ export class PacedCalls {
   readonly clock = new QuickClock();
   readonly line: LossyLine;
   readonly tunnels: readonly [site: TunnelSession, hub: TunnelSession];
+  /** The site's end of each subflow that was dialed. */
+  readonly subflows: LineEnd[] = [];
+  /** The budget of the hub's end of the tunnel. */
+  readonly windows = createWindowBudget();
+  /** The last ticket that the site has got. */
+  ticket = new Uint8Array(0);
+  #accept: (connection: ByteStream) => void = ignore;
+  #opened: (stream: ByteStream) => void = ignore;
   readonly #streams: ResumableStreams;
+  readonly #takeMessage = new Map<TunnelSession, (message: TunnelMessage) => void>();
 
   constructor(shape: LineShape, seed: number) {
     const { clock } = this;
@@ -108,20 +124,64 @@ export class PacedCalls {
     const [near, far] = this.line.connect();
     const start = (connection: ByteStream, side: 'dialer' | 'acceptor') => {
       const opened = (carrier: ByteStream): void =>
-        atHub.accept('site', session, carrier, (stream) => void this.#startSidecar(stream));
-      const listener = { opened, message: ignore, silenceChanged: ignore, closed: ignore };
-      const session = new TunnelSession({ connection, side, clock, listener });
+        atHub.accept('site', session, carrier, (stream) => this.#opened(stream));
+      const message = (one: TunnelMessage): void => this.#takeMessage.get(session)?.(one);
+      const listener = { opened, message, silenceChanged: ignore, closed: ignore };
+      const windows = side === 'acceptor' ? this.windows : undefined;
+      const session = new TunnelSession({ connection, side, clock, listener, windows });
       return session;
     };
     this.tunnels = [start(near, 'dialer'), start(far, 'acceptor')];
   }
 
+  /** An end that is not named ignores all wishes for subflows, as an earlier release does. */
+  allowSubflows(ends: readonly TunnelSession[] = this.tunnels): void {
+    const { clock, line } = this;
+    const dial = async (): Promise<ByteStream> => {
+      // The handshakes of TCP and TLS, and the site's proof.
+      await new Promise<void>((resolve) => clock.setTimeout(resolve, 4 * line.shape.roundTripMs));
+      return this.dialSubflow();
+    };
+    const parent = createActor(createMachine({}), { clock }).start();
+    const world = { clock, random: createSeededRandom(1) };
+    const subflows = new Subflows<SpreadTunnel>({ world, parent, log: { debug: ignore }, dial });
+    this.#accept = (connection) => void subflows.accept(connection).catch(ignore);
+    for (const session of ends) {
+      const endpoint = session === this.tunnels[0] ? HUB : undefined;
+      const tunnel = { session, endpoint, datacenter: 'far' };
+      this.#takeMessage.set(session, (message) => {
+        if (message.type !== 'subflows') return;
+        if (message.ticket) this.ticket = Buffer.from(message.ticket, 'hex');
+        subflows.ask(tunnel, message);
+      });
+      subflows.changed(tunnel);
+    }
+  }
+
+  /** A connection whose other end waits for a ticket. */
+  dialSubflow(): LineEnd {
+    const [near, far] = this.line.connect();
+    this.subflows.push(near);
+    this.#accept(far);
+    return near;
+  }
+
+  /** Opens a connection through the tunnel, and resolves with its two ends. */
+  async connectPlainly(): Promise<readonly [site: ByteStream, hub: ByteStream]> {
+    const ends: ByteStream[] = [];
+    this.#opened = (stream) => void ends.push(stream);
+    const near = this.#streams.open('hub', this.tunnels[0], ['site/1']);
+    if (near instanceof Error) throw near;
+    await this.clock.advance(3_000);
+    if (ends[0] === undefined) throw new Error('the connection has not arrived');
+    return [near, ends[0]];
+  }
+
   /** Opens a shared connection, and resolves when both ends know its round trip. */
   async connect(): Promise<CallSession> {
-    await this.clock.advance(3_000);
-    const stream = this.#streams.open('hub', this.tunnels[0], ['site/1']);
-    if (stream instanceof Error) throw stream;
-    const sidecar = this.#startSidecar(stream);
+    const [near, far] = await this.connectPlainly();
+    this.#startSidecar(far);
+    const sidecar = this.#startSidecar(near);
     await this.clock.advance(3_000);
     return sidecar;
   }

@@ -25,21 +25,39 @@ export function createGatewayKey(random: Random): GatewayKey {
   return { keyPem: pem, publicKey: spki.toString('base64') };
 }
 
-/** `gateway` is the ID of the one that should answer, if several stand behind the endpoint. */
+interface OwnSite {
+  readonly site: string;
+  readonly keyPem: string;
+  readonly authority: string;
+}
+
+interface HubGateway {
+  readonly endpoint: GatewayEndpoint;
+  /** The ID of the one that should answer, if several stand behind the endpoint. */
+  readonly gateway?: string | undefined;
+}
+
 export async function dialSiteTunnel(
   world: Pick<World, 'network' | 'clock'>,
   owner: TunnelOwner,
-  own: { readonly site: string; readonly keyPem: string; readonly authority: string },
-  {
-    endpoint,
-    gateway,
-  }: { readonly endpoint: GatewayEndpoint; readonly gateway?: string | undefined },
+  own: OwnSite,
+  to: HubGateway,
 ): Promise<Tunnel> {
-  const { datacenter, text, address } = endpoint;
+  const { endpoint } = to;
+  const other = { endpoint, from: endpoint.address.host, proven: endpoint.datacenter };
+  return greet(owner, await dialHubGateway(world, own, to), other);
+}
+
+/** Opens the secure connection of a tunnel, or with `SUBFLOW_ALPN` among `asked` that of a subflow. */
+export async function dialHubGateway(
+  world: Pick<World, 'network' | 'clock'>,
+  own: OwnSite,
+  { endpoint: { datacenter, text }, gateway }: HubGateway,
+  asked: readonly string[] = [],
+): Promise<ByteStream> {
   const place = { datacenter, authority: own.authority, addresses: [] };
-  const protocols = [SITE_TUNNEL_ALPN, ...(gateway === undefined ? [] : [askingFor(gateway)])];
-  const offer = await dialHub(world, own, place, text, protocols);
-  return greet(owner, offer.take(), { endpoint, from: address.host, proven: datacenter });
+  const named = gateway === undefined ? [] : [askingFor(gateway)];
+  return (await dialHub(world, own, place, text, [SITE_TUNNEL_ALPN, ...named, ...asked])).take();
 }
 
 /** A connection that has not proved a name yet. `stream` is replaced when its TLS has begun. */
@@ -58,6 +76,20 @@ export async function acceptSiteTunnel(
   stranger: Stranger,
   keysOf: (site: string) => readonly string[],
 ): Promise<Tunnel> {
+  const { secure, site, id } = await acceptSiteGateway(world, owner, stranger, keysOf);
+  const objection: TunnelOwner['objection'] = (peer) =>
+    peer.id === id ? owner.objection?.(peer) : 'it greets in the name of another';
+  const other = { endpoint: undefined, from: stranger.from, proven: site };
+  return greet({ ...owner, objection }, secure, other);
+}
+
+/** The part of `acceptSiteTunnel` that a subflow has too: the caller proves an admitted key. */
+export async function acceptSiteGateway(
+  world: Pick<World, 'network' | 'clock' | 'random'>,
+  owner: TunnelOwner,
+  stranger: Stranger,
+  keysOf: (site: string) => readonly string[],
+) {
   const { stream, claim } = await challengeStranger(world, owner, stranger);
   const offer = new AcceptedOffer(stream, world.clock, claim);
   const key = keysOf(claim.name).find((one) => isSignedBy(claim, one));
@@ -65,11 +97,7 @@ export async function acceptSiteTunnel(
     offer.refuse('unknown');
     throw new Error('it has not proved the key of an admitted gateway of a site');
   }
-  const id = siteGatewayId(claim.name, key);
-  const objection: TunnelOwner['objection'] = (peer) =>
-    peer.id === id ? owner.objection?.(peer) : 'it greets in the name of another';
-  const other = { endpoint: undefined, from: stranger.from, proven: claim.name };
-  return greet({ ...owner, objection }, offer.take(), other);
+  return { secure: offer.take(), site: claim.name, id: siteGatewayId(claim.name, key) };
 }
 
 async function challengeStranger(
