@@ -75,12 +75,14 @@ export class Subflows<One extends SpreadTunnel = Tunnel> {
     }
   }
 
-  /** Takes a connection whose caller has passed the checks of a tunnel. Rejects if it has no valid ticket. */
+  /** Takes a connection whose caller has passed the checks of a tunnel. Never rejects. */
   async accept(secure: ByteStream): Promise<void> {
-    const spread = this.#byTicket.get(await readTicket(this.#deps.world.clock, secure));
+    const ticket = await readTicket(this.#deps.world.clock, secure);
+    const spread = ticket === undefined ? undefined : this.#byTicket.get(ticket);
     if (spread !== undefined) return spread.add(secure, 'acceptor');
+    // That is no fault: a load balancer may have chosen another gateway than for the tunnel.
     secure.destroy();
-    throw new Error('a subflow belongs to no tunnel of this gateway');
+    this.#deps.log.debug('a subflow has no ticket of this gateway');
   }
 
   async #dial(tunnel: One, endpoint: GatewayEndpoint, watched: Watched, ticket: string) {

@@ -30,6 +30,7 @@ interface Kept {
   /** `undefined` if the tunnel itself carries it, which either delivers it or ends. */
   subflow: Subflow | undefined;
   sentAtMs: number;
+  isRepeated?: true;
 }
 
 interface Room {
@@ -124,10 +125,13 @@ export class PieceSender {
     if (waitedMs > LATE_ROUND_TRIPS * this.#roundTripMs) this.repeatAllOf(oldest.subflow);
   }
 
+  /** A piece that fails twice takes the tunnel, which finds out whether the whole line is dead. */
   repeatAllOf(subflow: Subflow): void {
     this.#rooms = this.#rooms.filter((room) => room.subflow !== subflow);
-    for (const kept of this.#kept)
-      if (kept.subflow === subflow) this.#transmit(kept, this.#bestRoom());
+    for (const kept of this.#kept.filter((one) => one.subflow === subflow)) {
+      this.#transmit(kept, kept.isRepeated ? undefined : this.#bestRoom());
+      kept.isRepeated = true;
+    }
   }
 
   close(): void {

@@ -19,22 +19,19 @@ const TICKET_MS = 10_000;
 /** Pieces wait for room, so only a peer that does not read its acknowledgements gets there. */
 const UNSENT_BYTES_MAX = 256 * 1024;
 
-/** Resolves with the ticket in hexadecimal. Without one in time, it closes the connection and rejects. */
-export function readTicket(clock: Clock, connection: ByteStream): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const fail = (): void => {
+/** Resolves with the ticket in hexadecimal; `undefined` if none comes in time. */
+export function readTicket(clock: Clock, connection: ByteStream): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const finish = (ticket?: string): void => {
       clock.clearTimeout(timer);
-      connection.destroy();
-      reject(new Error('a subflow has not shown its ticket'));
+      resolve(ticket);
     };
+    const fail = (): void => finish();
     const timer = clock.setTimeout(fail, TICKET_MS);
-    let ticket = Buffer.alloc(0);
+    let bytes = Buffer.alloc(0);
     const data = (chunk: Uint8Array): void => {
-      ticket = Buffer.concat([ticket, chunk]);
-      if (ticket.length > TICKET_BYTES) fail();
-      if (ticket.length !== TICKET_BYTES) return;
-      clock.clearTimeout(timer);
-      resolve(ticket.toString('hex'));
+      bytes = Buffer.concat([bytes, chunk.subarray(0, TICKET_BYTES + 1)]);
+      if (bytes.length >= TICKET_BYTES) finish(bytes.toString('hex'));
     };
     connection.listen({ data, end: fail, closed: fail });
   });

@@ -24,7 +24,7 @@ const HUB = {
 const ignore = (): void => {};
 
 /** A clock for hundreds of thousands of timers. */
-export class QuickClock implements Clock {
+class QuickClock implements Clock {
   readonly #timeline = new Timeline();
   readonly #timers = new Map<TimerId, Due>();
   #lastId = 0;
@@ -145,7 +145,7 @@ export class PacedCalls {
     const parent = createActor(createMachine({}), { clock }).start();
     const world = { clock, random: createSeededRandom(1) };
     const subflows = new Subflows<SpreadTunnel>({ world, parent, log: { debug: ignore }, dial });
-    this.#accept = (connection) => void subflows.accept(connection).catch(ignore);
+    this.#accept = (connection) => void subflows.accept(connection);
     for (const session of ends) {
       const endpoint = session === this.tunnels[0] ? HUB : undefined;
       const tunnel = { session, endpoint, datacenter: 'far' };
