@@ -52,8 +52,10 @@ describe.skipIf(!HAS_NAMESPACES || LINE === null)('a call beside plain TCP on a 
       ]);
       let most = 0;
       do most = Math.max(most, await countAtHub());
-      // Subflows last for seconds, and only their peak is of interest.
-      while ((await Promise.race([judging, pause(LOOK_MS)])) === undefined);
+      while (
+        // Subflows last for seconds, and only their peak is of interest.
+        (await Promise.race([judging, pause(LOOK_MS)])) === undefined
+      );
       expect(most).toBeGreaterThanOrEqual(idle + 4);
       await until('the end of the subflows', 60_000, async () => (await countAtHub()) <= idle);
     },
