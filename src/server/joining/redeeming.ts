@@ -242,7 +242,7 @@ async function siteGrant(
   const { store, datacenter: hub } = host.deps;
   const [name, key] = [record.name, spki.toString('base64')];
   if (!hasJoined(store.view(), name, key)) {
-    await bind(host, record, used, spki);
+    await bind(host, record, used, { spki, authorityPem: '' });
     await host.changeSecrets('set-site', { name, hub, key, removed: false });
     await storeInvitation(host.deps.raftApply, { ...record, used, granted: true });
   }
