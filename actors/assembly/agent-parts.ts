@@ -98,12 +98,16 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
     metrics,
     ...access,
     ...apiSettings(plan),
+    relaysReads: server === undefined,
     isStarted: base.managed !== undefined,
     isExpelled: () => base.views.isExpelled || base.views.isExpelledByOthers,
     lostAddress: () => base.views.lostAddress,
     recordings: base.recordings,
   };
-  if (server) serverCode().serveAgentCalls(server, context);
+  if (server) {
+    serverCode().serveAgentCalls(server, context);
+    serverCode().serveRelays(server.rpc.server.registry);
+  }
   const listeners = await agentListeners(
     base,
     context,

@@ -13,6 +13,7 @@ export { ownGatewaySpec } from '../gateway/own-gateway.ts';
 export { refuseLogOfConsul } from '../raft/foreign-log.ts';
 export { serverCertificateSpecs } from '../server/server-certificate.ts';
 export { historyWriterSpec } from './history-parts.ts';
+export { serveRelays } from './relay-parts.ts';
 export { serverParts } from './server-parts.ts';
 export { serveAgentCalls } from './site-agent-parts.ts';
 

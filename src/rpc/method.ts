@@ -37,6 +37,8 @@ export interface RpcMethod<Request, Reply> {
   readonly routing?: RpcRouting<Request>;
   /** The first protocol that has it (`cluster/protocol.ts`). Consul logs an error for each call of it. */
   readonly sinceProtocol?: number;
+  /** The form in which the caller would like the reply (`reply-forms.ts`). */
+  readonly form?: string;
   /** How long a caller waits for the reply, if that may take longer than for other calls. */
   readonly limitMs?: number;
   /** The form in which Consul has it. Its servers are called that way. */

@@ -13,6 +13,7 @@ import {
   startBaseProfile,
   startHttpProfile,
   startKeyringProfile,
+  startRelayProfile,
 } from './agents.ts';
 import { loadRecording, type Recording } from './recording.ts';
 import { type FileResult, isOfLaterVersion, replay } from './replay.ts';
@@ -89,6 +90,14 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
   '31-http-config': ['ui metrics proxy off'],
 };
 
+/**
+ * The recorded datacenter had no client agent. Lists of all checks have that of its node, and like
+ * Consul's it puts `rpc error making call` before the errors of servers.
+ */
+const OTHER_AT_A_CLIENT: Readonly<Record<string, readonly string[]>> = {
+  '04-health': ['state passing', 'state any', 'service filter bad'],
+};
+
 /** Consul 1.9.1 guessed the type of raw values, and answered refused keyring calls with 500. */
 function isMended(exchange: string, difference: string): boolean {
   if (isOfLaterVersion(difference)) return true;
@@ -156,23 +165,38 @@ afterAll(async () => {
   process.stdout.write(`${replayTable(shown)}\n`);
 });
 
+function expectAsRecorded(name: string, result: FileResult, open = OPEN[name] ?? []): void {
+  const rest = result.exchanges
+    .filter((exchange) => !open.includes(exchange.name))
+    .map((exchange) => ({
+      ...exchange,
+      differences: exchange.differences.filter((one) => !isMended(exchange.name, one)),
+    }));
+  expect(replayFailures({ ...result, exchanges: rest })).toBe('');
+  const met = result.exchanges.filter(
+    ({ name: exchange, differences }) => open.includes(exchange) && differences.length === 0,
+  );
+  expect(met.map((exchange) => exchange.name)).toEqual([]);
+}
+
 describe('a real agent', () => {
   it.each([...AGENT_RUNS.flatMap(({ recordings }) => recordings)].sort())(
     'replays %s',
-    async (name) => {
-      const result = (await results.get(name)) as FileResult;
-      const open = OPEN[name] ?? [];
-      const rest = result.exchanges
-        .filter((exchange) => !open.includes(exchange.name))
-        .map((exchange) => ({
-          ...exchange,
-          differences: exchange.differences.filter((one) => !isMended(exchange.name, one)),
-        }));
-      expect(replayFailures({ ...result, exchanges: rest })).toBe('');
-      const met = result.exchanges.filter(
-        ({ name: exchange, differences }) => open.includes(exchange) && differences.length === 0,
-      );
-      expect(met.map((exchange) => exchange.name)).toEqual([]);
+    async (name) => expectAsRecorded(name, (await results.get(name)) as FileResult),
+    FILE_TIMEOUT_MS,
+  );
+
+  it(
+    'replays the reads of keys and health through a client agent',
+    async () => {
+      const { target, stop } = await startRelayProfile();
+      try {
+        for (const name of ['04-health', '07-kv']) {
+          expectAsRecorded(name, await replay(polled(name), target), OTHER_AT_A_CLIENT[name]);
+        }
+      } finally {
+        await stop();
+      }
     },
     FILE_TIMEOUT_MS,
   );

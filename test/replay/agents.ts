@@ -32,6 +32,25 @@ export function startBaseProfile(): Promise<RunningAgents> {
   return startLoneServer({});
 }
 
+/** The same with a client agent, which relays reads. */
+export async function startRelayProfile(): Promise<RunningAgents> {
+  const server = await startBaseProfile();
+  const client = await startAgent('dc1', 3, {
+    ...{ server: false, bootstrap: false, node_name: 'client1' },
+    retry_join: [`127.0.0.1:${server.target.variables['serf_lan_port']}`],
+  });
+  const joined = await finish([client], () =>
+    client.until('/v1/catalog/node/client1', (text) => text.includes('segment')),
+  ).catch(async (error: unknown) => {
+    await server.stop();
+    throw error;
+  });
+  return {
+    target: { ...server.target, relayUrl: joined.target.baseUrl },
+    stop: async () => void (await Promise.all([joined.stop(), server.stop()])),
+  };
+}
+
 /** The same with settings of the HTTP API. */
 export function startHttpProfile(): Promise<RunningAgents> {
   return startLoneServer({

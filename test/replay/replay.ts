@@ -16,6 +16,8 @@ import type { RecordedExchange, RecordedRequest, Recording } from './recording.t
 export interface Target {
   /** `http://127.0.0.1:8500` */
   readonly baseUrl: string;
+  /** A client agent of that server, which gets the reads of keys and health in its place. */
+  readonly relayUrl?: string;
   /** `dc`, `node`, `node_id`, `http_port`, `rpc_port`, `serf_lan_port`, `serf_wan_port`, … */
   readonly variables: Readonly<Record<string, string>>;
 }
@@ -148,7 +150,9 @@ class Run {
 
   send(request: RecordedRequest): Promise<Answer> {
     const headers = Object.entries(request.headers ?? {});
-    return sendRequest(this.#target.baseUrl, {
+    const { baseUrl, relayUrl = baseUrl } = this.#target;
+    const isRelayed = request.method === 'GET' && /^\/v1\/(kv|health)\//.test(request.path);
+    return sendRequest(isRelayed ? relayUrl : baseUrl, {
       method: request.method,
       path: this.#expand(request.path),
       headers: Object.fromEntries(headers.map(([name, value]) => [name, this.#expand(value)])),

@@ -46,6 +46,8 @@ export interface HttpContext {
   readonly sidecars?: OwnSidecars | undefined;
   /** Absent: ACLs are disabled, and every request is allowed. */
   readonly acls?: HttpAcls;
+  /** Set on a client agent, whose servers make the bodies of short responses (`relay.ts`). */
+  readonly relaysReads?: boolean;
   /** Whether `start` has set the node up for a federation. */
   readonly isStarted?: boolean;
   /** The node's address, if its host no longer has it. */

@@ -8,7 +8,7 @@ import { constants, createGzip } from 'node:zlib';
 import { gzipped } from '../../wire/gzip.ts';
 import { after } from '../../world/maybe-promise.ts';
 import { WritePace } from '../../world/write-pace.ts';
-import { GZIP_LEVEL, PackedBodies } from './gzip-bodies.ts';
+import { GZIP_LEVEL, isWorthPacking, PackedBodies } from './gzip-bodies.ts';
 import {
   type AnswerStream,
   type BodyLimit,
@@ -24,8 +24,6 @@ import type { RawRequest } from './serve.ts';
  * responses.
  */
 export const JSON_BYTES_MAX = 4 * 1024 * 1024;
-/** Bodies below this are not worth compressing. */
-const GZIP_BYTES_MIN = 1400;
 /** zlib takes a quarter of a megabyte for each long response. Further ones are sent uncompressed. */
 export const PACKED_RESPONSES_MAX = 128;
 /** Bytes of a stream that may wait for a slow client; further pieces are dropped. */
@@ -83,8 +81,8 @@ export function respond(
     return undefined;
   }
   const body = answer.body ?? '';
-  if (!outgoing.acceptsGzip || byteLength(body) < GZIP_BYTES_MIN || isPacked(answer)) {
-    outgoing.send(answer, body, 'plain');
+  if (answer.isCompressed || !outgoing.acceptsGzip || !isWorthPacking(body) || isPacked(answer)) {
+    outgoing.send(answer, body, answer.isCompressed ? 'gzip' : 'plain');
     return undefined;
   }
   return after(packedBodies.pack(body), (packed) => void outgoing.send(answer, packed, 'gzip'));

@@ -10,7 +10,9 @@ import { Cache } from '../../world/cache.ts';
 /** A longer body, in characters or bytes, is not cached: it would evict too many others. */
 const BODY_MAX = 1024 * 1024;
 /** What a buffer takes besides its bytes. */
-const BUFFER_BYTES = 200;
+export const BUFFER_BYTES = 200;
+/** Bodies below this are not worth compressing. */
+const PACKED_BYTES_MIN = 1400;
 
 /** A third of the time of zlib's default (6), for an eighth more bytes of JSON. */
 export const GZIP_LEVEL = 2;
@@ -22,6 +24,19 @@ const SHORT_OPTIONS = { level: GZIP_LEVEL, windowBits: 13, memLevel: 5, chunkSiz
 
 const gzipAsync = promisify<string | Uint8Array, ZlibOptions, Buffer>(gzip);
 
+export function isWorthPacking(body: string | Uint8Array): boolean {
+  return body.length >= PACKED_BYTES_MIN || Buffer.byteLength(body) >= PACKED_BYTES_MIN;
+}
+
+export function isQuickToPack(body: string | Uint8Array): boolean {
+  return body.length <= SHORT_BODY_MAX;
+}
+
+/** For a body that `isQuickToPack`. */
+export function packNow(body: string | Uint8Array): Buffer {
+  return gzipSync(body, SHORT_OPTIONS);
+}
+
 export class PackedBodies {
   /** Texts are keys by value, byte arrays by identity. */
   readonly #packed = new Cache<string | Uint8Array, { bytes: Buffer | Promise<Buffer> }>(
@@ -32,10 +47,7 @@ export class PackedBodies {
   pack(body: string | Uint8Array): Buffer | Promise<Buffer> {
     const known = this.#packed.get(body);
     if (known !== undefined) return known.bytes;
-    const packed =
-      body.length <= SHORT_BODY_MAX
-        ? gzipSync(body, SHORT_OPTIONS)
-        : gzipAsync(body, { level: GZIP_LEVEL });
+    const packed = isQuickToPack(body) ? packNow(body) : gzipAsync(body, { level: GZIP_LEVEL });
     if (body.length > BODY_MAX || !isWhole(body)) return packed;
     const trimmed = packed instanceof Promise ? packed.then(trimBuffer) : trimBuffer(packed);
     this.#keep(body, trimmed);
@@ -57,7 +69,7 @@ export class PackedBodies {
 }
 
 /** zlib's result is a view of a much larger buffer, which would take most of the cache's room. */
-function trimBuffer(view: Buffer): Buffer {
+export function trimBuffer(view: Buffer): Buffer {
   return Buffer.from(new Uint8Array(view).buffer);
 }
 

@@ -68,6 +68,8 @@ export interface HttpAnswer {
   readonly headers: Readonly<Record<string, string>>;
   /** Text, bytes, or nothing. */
   readonly body: string | Uint8Array | null;
+  /** Set if the client accepts gzip, and `body` has been compressed with it already. */
+  readonly isCompressed?: true;
   /** A response that lasts until the client disconnects; it has no `body`. */
   readonly stream?: AnswerStream;
   /** A body that is generated while it is sent, at the client's pace. JSON may be compressed. */

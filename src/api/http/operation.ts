@@ -12,6 +12,7 @@ import type { HttpContext } from './context.ts';
 import { admitLargeBody } from './large-body.ts';
 import { badRequest, type HttpAnswer, type HttpRequest } from './message.ts';
 import { EVERYWHERE, type Parameters } from './parameters.ts';
+import type { ServedRelay } from './relay.ts';
 import { type Effectful, kindOfOperation } from './request-trace.ts';
 import { guarded, type Rights } from './rights.ts';
 import type { Method, Route, RouteTable } from './router.ts';
@@ -42,6 +43,8 @@ export interface Description extends Pick<Route<HttpContext>, (typeof OF_ROUTE)[
   readonly unnamed?: string;
   /** The method that it usually calls on a server. The operation has the effect of that call. */
   readonly rpc?: MethodName & { readonly effect: { readonly does: EffectKind } };
+  /** The responses whose bodies a client agent leaves to its server. */
+  readonly relays?: readonly ServedRelay[];
   /** JSON, or the media type of another body. */
   readonly body?: JsonInput<unknown> | string;
   /** A list has the alternatives. Absent: the answer is empty. */

@@ -25,7 +25,7 @@ export interface Asked<Body = undefined> {
 type Fields<Request, Common extends PropertyKey> = Omit<Request, Common> & Partial<Request>;
 
 type PlainRead<Request extends QueryOptions, Reply extends QueryMeta, Shown> = Description &
-  Pick<Read<Request, Reply>, 'failedMeta' | 'consistency' | 'cached'> & {
+  Pick<Read<Request, Reply>, 'failedMeta' | 'consistency' | 'cached' | 'relays'> & {
     readonly rpc: RpcMethod<Request, Reply>;
     readonly fields: (asked: Asked) => NoInfer<Fields<Request, keyof QueryOptions | 'Datacenter'>>;
     readonly reply: JsonOutput<Shown>;
@@ -49,6 +49,7 @@ export function read<Request extends QueryOptions, Reply extends QueryMeta, Show
     failedMeta,
     consistency,
     cached,
+    relays: described.relays,
     request: ({ datacenter, options }, http, context, name) => {
       const own = fields({ http, context, name, body: undefined });
       // In place, because a copy takes V8 longer than everything else for a small response.

@@ -6,6 +6,7 @@ import type { QueryMeta, QueryOptions, QuerySource } from '../../model/blocks.ts
 import type { JsonOutput } from '../../model/json/output.ts';
 import { askBy, type RpcCaller, type RpcMethod } from '../../rpc/method.ts';
 import { NOTHING } from '../../rpc/needs.ts';
+import { FormedReply } from '../../rpc/reply-forms.ts';
 import { queryTimeMs } from '../../state/store/blocking-query.ts';
 import { after, caught } from '../../world/maybe-promise.ts';
 import { findFairQueue } from '../../world/queue/fair-queue.ts';
@@ -22,10 +23,12 @@ import {
   type ReadOptions,
   readOptions,
 } from './options.ts';
+import { type Relay, relayedAnswer } from './relay.ts';
 import { withErrorHeaders } from './serve.ts';
 import { SharedWaits } from './shared-waits.ts';
 import { whileOpen } from './wait.ts';
 
+const NO_RELAYS: readonly never[] = [];
 const WAIT_MAX_MS = 600_000;
 /** New coordinates wake no query, so a cached list that is sorted by them is read again so often. */
 const SORTED_WAIT_MS = 14_000;
@@ -56,6 +59,8 @@ export interface Read<Request extends QueryOptions, Reply extends QueryMeta> {
   readonly consistency?: 'sent' | undefined;
   /** Set if `?cached` is supported, or the cache is used in any case. */
   readonly cached?: 'offered' | 'offered, without waiting' | 'always' | undefined;
+  /** Those of the operation. The first that suits a request is used. */
+  readonly relays?: readonly Relay<Request, Reply>[] | undefined;
 }
 
 /** Most small reads are answered at once, without a promise. */
@@ -86,13 +91,27 @@ function answerFresh<Request extends QueryOptions, Reply extends QueryMeta>(
   read: Read<Request, Reply>,
   request: Request,
 ): HttpAnswer | Promise<HttpAnswer> {
-  return after(ask(http, context, read.method, request), (reply) => {
+  return after(ask(http, context, methodFor(http, context, read), request), (reply) => {
     if (!isTooStale(reply, request)) {
-      return read.answer(reply, headersOf(reply, read, request), context.clock, http, context);
+      const headers = headersOf(reply, read, request);
+      if (reply instanceof FormedReply) return relayedAnswer(reply, headers);
+      return read.answer(reply, headers, context.clock, http, context);
     }
     const fresh = { ...request, AllowStale: false, MaxStaleDuration: 0 };
     return answerFresh(http, context, read, fresh);
   });
+}
+
+function methodFor<Request extends QueryOptions, Reply extends QueryMeta>(
+  http: HttpRequest,
+  context: HttpContext,
+  { method, relays }: Read<Request, Reply>,
+): RpcMethod<Request, Reply | FormedReply> {
+  for (const relay of (context.relaysReads && relays) || NO_RELAYS) {
+    const relayed = relay.methodFor(http, context);
+    if (relayed !== undefined) return relayed;
+  }
+  return method as RpcMethod<Request, Reply | FormedReply>;
 }
 
 async function answerCached<Request extends QueryOptions, Reply extends QueryMeta>(

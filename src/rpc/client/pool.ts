@@ -24,6 +24,7 @@ import {
 import { withHops } from '../hops.ts';
 import { RpcError, type RpcMethod, routeOf } from '../method.ts';
 import { UnconfirmedError } from '../outcome.ts';
+import { FORMS } from '../reply-forms.ts';
 import type { RpcServerEntry } from '../router-view.ts';
 import type { AnswerRoom } from './answer-room.ts';
 import { CallStream, decodedAnswer, isCostlyToDecode, type RpcAnswer } from './call-stream.ts';
@@ -144,6 +145,7 @@ export class RpcPool {
       throw new RpcError(`the server ${server.node} is too old to know the data of peers`);
     }
     const timeoutMs = this.#timeoutOf(method, request);
+    const form = method.form === undefined || this.lacks(server, FORMS) ? '' : method.form;
     const queue = findFairQueue(this.#options.clock);
     const job = queue.current;
     const pooled = this.#idleAt(server) ?? (await this.#acquire(server));
@@ -155,7 +157,7 @@ export class RpcPool {
     let noteDecoded: (() => void) | undefined;
     pooled.session.calls += 1;
     try {
-      answer = await this.#exchange(pooled.stream, method, request, timeoutMs, options);
+      answer = await this.#exchange(pooled.stream, method, request, form, timeoutMs, options);
       if (answer.error === '' && isCostlyToDecode(method.reply, answer)) {
         const pieces = Buffer.isBuffer(answer.body) ? [answer.body] : answer.body;
         noteDecoded = this.#options.answerRoom?.noteReceived(job, pieces);
@@ -293,6 +295,7 @@ export class RpcPool {
     stream: CallStream,
     method: RpcMethod<Request, unknown>,
     request: Request,
+    form: string,
     timeoutMs: number,
     options: CallOptions,
   ): Promise<RpcAnswer> {
@@ -302,7 +305,7 @@ export class RpcPool {
     this.#sequence += 1;
     const header = { ServiceMethod: method.name, Seq: withHops(this.#sequence, hops) };
     const path = hasPath(method) ? callerPathOf(signal) : '';
-    const bytes = encodeRequest(header, encode(method.request, request), path);
+    const bytes = encodeRequest(header, encode(method.request, request), path, form);
     const timer = clock.setTimeout(
       () => stream.abandon(new Error('i/o deadline reached')),
       timeoutMs,

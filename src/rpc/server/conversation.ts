@@ -277,7 +277,8 @@ class Conversation {
     const { whenRoom } = this.#options;
     // The response may never begin, if the peer leaves while there is no room for it.
     if (this.#blockingQuery) metered?.end(0);
-    const say = (): void => this.#sender.reply(header, found.served.method.reply, reply);
+    const form = this.#options.registry.findForm(header.ServiceMethod, header.Form);
+    const say = (): void => this.#sender.reply(header, found.served.method.reply, reply, form);
     // Many large responses that are not read by the peer would fill the memory.
     if (whenRoom === undefined || this.#over) say();
     else whenRoom(this.#stream, say);

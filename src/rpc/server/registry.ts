@@ -1,6 +1,7 @@
 /** The methods that a server offers, by their names on the wire. */
 
 import type { ServedMethod } from '../method.ts';
+import type { FormMaker } from '../reply-forms.ts';
 
 export type MethodLookup =
   | { readonly found: true; readonly served: ServedMethod }
@@ -9,6 +10,8 @@ export type MethodLookup =
 export class RpcRegistry {
   readonly #methods = new Map<string, ServedMethod>();
   readonly #services = new Set<string>();
+  /** By the names of method and form. */
+  readonly #forms = new Map<string, Map<string, FormMaker>>();
   readonly #wrap: (served: ServedMethod) => ServedMethod;
 
   /** `wrap` is applied to every method that is added. */
@@ -25,6 +28,17 @@ export class RpcRegistry {
     if (this.#methods.has(name)) throw new Error(`method served twice: ${name}`);
     this.#methods.set(name, this.#wrap(served));
     this.#services.add(name.slice(0, dot));
+  }
+
+  /** Offers the replies of a method in another form. Throws when its name is taken. */
+  addForm(method: string, form: string, make: FormMaker): void {
+    const forms = this.#forms.getOrInsert(method, new Map());
+    if (forms.has(form)) throw new Error(`form served twice: ${form} of ${method}`);
+    forms.set(form, make);
+  }
+
+  findForm(method: string, form: string): FormMaker | undefined {
+    return form === '' ? undefined : this.#forms.get(method)?.get(form);
   }
 
   /** The methods that an untrusted site may call. */

@@ -13,6 +13,7 @@ import { WritePace } from '../../world/write-pace.ts';
 import { withKeptEncodings } from '../kept-encoding.ts';
 import { encodedSlices } from '../long-values.ts';
 import { EncodedReply } from '../passed-on.ts';
+import { encodeInForm, type FormMaker } from '../reply-forms.ts';
 import type { LongResponses } from './long-responses.ts';
 
 type Slices = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -53,13 +54,14 @@ export class ResponseSender {
     this.#leavePlace();
   }
 
-  reply(header: RequestHeader, codec: Codec<unknown>, reply: unknown): void {
+  reply(header: RequestHeader, codec: Codec<unknown>, reply: unknown, form?: FormMaker): void {
     this.metered?.resume();
     if (reply instanceof EncodedReply) {
       const { pieces } = reply;
       this.#sendOrWait(header, () => (pieces.length === 1 ? (pieces[0] as Uint8Array) : pieces));
       return;
     }
+    if (form !== undefined && this.#sendInForm(header, reply, form)) return;
     const { steps } = codec;
     if (steps === undefined) {
       this.#sendOrWait(header, () => encode(codec, reply));
@@ -84,6 +86,19 @@ export class ResponseSender {
   /** Sends an error after which no further request is read. */
   refuse(header: RequestHeader, text: string): void {
     this.#write(header, text, EMPTY_BODY);
+  }
+
+  /** Returns false if this reply has no such form. */
+  #sendInForm(header: RequestHeader, reply: unknown, form: FormMaker): boolean {
+    let body: Uint8Array | undefined;
+    try {
+      body = encodeInForm(reply, form);
+    } catch {
+      // The caller gets the reply, meets the same error, and answers its client with it.
+      return false;
+    }
+    if (body !== undefined) this.#sendWhole(header, '', body);
+    return body !== undefined;
   }
 
   /** A long response that has to wait drops its first slice, and is encoded again when it has its place. */

@@ -32,6 +32,17 @@ export interface Answer {
   readonly index: number;
 }
 
+interface RawRead {
+  readonly target: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly over: 'http1' | 'http2';
+}
+
+interface RawAnswer {
+  readonly headers: Readonly<Record<string, unknown>>;
+  readonly body: Uint8Array;
+}
+
 type Trust = Pick<TlsClientOptions, 'caPem' | 'identity'>;
 
 export class User {
@@ -51,7 +62,7 @@ export class User {
       const stream = await this.#dial(at, PORTS.http);
       opened(() => stream.destroy());
       const text = bodyText(body);
-      const headers = `Host: ${at.address}\r\nX-Consul-Token: ${token}\r\nContent-Length: ${text.length}`;
+      const headers = `Host: ${at.address}\r\nX-Consul-Token: ${token}\r\nContent-Length: ${Buffer.byteLength(text)}`;
       stream.write(Buffer.from(`${line} HTTP/1.1\r\n${headers}\r\n\r\n${text}`));
       return answerOn(stream);
     });
@@ -74,6 +85,27 @@ export class User {
       const [status, index] = [headers[':status'], headers['x-consul-index']];
       return { status: Number(status ?? 0), index: Number(index ?? 0), text: String(body) };
     });
+  }
+
+  /** A read with any headers. The response has all of its own, in lower case, and `:status`. */
+  async exchange(at: Place, { target, headers, over }: RawRead): Promise<RawAnswer> {
+    if (over === 'http2') {
+      const trust = { caPem: this.#trust.caPem, alpn: ['h2'], verify: 'none' } as const;
+      const stream = await this.#secure(await this.#dial(at, PORTS.https), trust);
+      const client = await this.world.network.http2Client(stream);
+      const head = { ':method': 'GET', ':path': target, ':authority': at.address, ...headers };
+      return client.request(head, Buffer.alloc(0)).finally(() => client.close());
+    }
+    const stream = await this.#dial(at, PORTS.http);
+    const lines = Object.entries({ Host: at.address, Connection: 'close', ...headers });
+    const head = lines.map(([name, value]) => `${name}: ${value}\r\n`).join('');
+    stream.write(Buffer.from(`GET ${target} HTTP/1.1\r\n${head}\r\n`));
+    const chunks: Uint8Array[] = [];
+    await new Promise<void>((end) => {
+      stream.listen({ data: (chunk) => chunks.push(chunk), end, closed: () => end() });
+    });
+    stream.destroy();
+    return rawAnswerIn(Buffer.concat(chunks).toString('latin1'));
   }
 
   /** `undefined`: no answer in ten seconds. */
@@ -155,6 +187,17 @@ function answerIn(received: string): Answer | undefined {
   const text = /chunked/i.test(head) ? joinedChunks(rest) : rest;
   if (text === undefined || text.length < number('Content-Length')) return undefined;
   return { status: Number(head.slice(9, 12)), text, index: number('X-Consul-Index') || 0 };
+}
+
+function rawAnswerIn(received: string): RawAnswer {
+  const { status, text = '' } = answerIn(received) ?? {};
+  const [, ...lines] = received.slice(0, received.indexOf('\r\n\r\n')).split('\r\n');
+  const fields = lines.map((line) => {
+    const colon = line.indexOf(': ');
+    return [line.slice(0, colon).toLowerCase(), line.slice(colon + 2)];
+  });
+  const headers = { ...Object.fromEntries(fields), ':status': status };
+  return { headers, body: Buffer.from(text, 'latin1') };
 }
 
 function joinedChunks(body: string): string | undefined {

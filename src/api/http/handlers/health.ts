@@ -6,14 +6,16 @@ import { memoize, memoized } from '../../../base/memoize.ts';
 import type {
   CheckServiceNode,
   IndexedCheckServiceNodes,
+  IndexedHealthChecks,
   ServiceSpecificRequest,
 } from '../../../model/catalog/catalog.ts';
 import { HEALTH_PASSING } from '../../../model/catalog/health-check.ts';
 import { sequence } from '../../../model/json/output.ts';
+import type { RpcMethod } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/health.ts';
 import type { Sequence } from '../../../wire/msgpack/sequence.ts';
 import { after } from '../../../world/maybe-promise.ts';
-import { atOnceOrInTurns, type Steps } from '../../../world/turns.ts';
+import { atOnce, atOnceOrInTurns, type Steps } from '../../../world/turns.ts';
 import type { Clock } from '../../../world/world.ts';
 import { healthCheckJson, serviceEntryJson } from '../json/objects.ts';
 import { longAnswer } from '../long-list.ts';
@@ -23,7 +25,8 @@ import { peerField, refuseNamespace } from '../options.ts';
 import { CACHED, flag, NEAR, READ } from '../parameters.ts';
 import { given, read } from '../plain-operations.ts';
 import { answerRead, type Read } from '../read.ts';
-import { reachable, wanInstance } from '../wan-addresses.ts';
+import { describeRelay } from '../relay.ts';
+import { isAbroad, reachable, wanInstance } from '../wan-addresses.ts';
 import { BY_NODE, INSTANCES, nodeFields, OF_NODE, serviceFields } from './catalog.ts';
 
 type Entries = Sequence<CheckServiceNode>;
@@ -33,34 +36,60 @@ const REFERENCE_BYTES = 8;
 const checksJson = sequence(healthCheckJson);
 const entriesJson = sequence(serviceEntryJson);
 
-const CHECKS_READ = { failedMeta: 'sent', consistency: 'sent', reply: checksJson } as const;
+/** The part of a description that all lists of checks share. */
+function checksOf<Request>(rpc: RpcMethod<Request, IndexedHealthChecks>) {
+  const shows = (reply: IndexedHealthChecks) => reply.HealthChecks;
+  const relays = [describeRelay({ rpc, form: 'checks', rows: shows, json: checksJson })];
+  return {
+    failedMeta: 'sent',
+    consistency: 'sent',
+    rpc,
+    reply: checksJson,
+    shows,
+    relays,
+  } as const;
+}
+
+const OF_INSTANCES = {
+  rpc: method.HEALTH_SERVICE_NODES,
+  rows: (reply: IndexedCheckServiceNodes) => reply.Nodes,
+  json: entriesJson,
+};
+
+const INSTANCE_RELAYS = [
+  describeRelay({
+    ...OF_INSTANCES,
+    form: 'all',
+    suits: (http, context) => readPassing(http) === false && !isAbroad(http, context),
+  }),
+  describeRelay({
+    ...OF_INSTANCES,
+    form: 'passing',
+    select: (rows) => atOnce(passingOnly(rows)),
+    suits: (http, context) => readPassing(http) === true && !isAbroad(http, context),
+  }),
+];
 
 export const HEALTH_ROUTES = routesOf(
   {
     'GET /v1/health/node/{node}': read({
-      ...CHECKS_READ,
+      ...checksOf(method.HEALTH_NODE_CHECKS),
       says: 'Lists the checks of a node.',
       parameters: OF_NODE,
-      rpc: method.HEALTH_NODE_CHECKS,
       fields: ({ name, http }) => ({ Node: given(name, 'node name'), ...peerField(http) }),
-      shows: (reply) => reply.HealthChecks,
     }),
     'GET /v1/health/checks/{service}': read({
-      ...CHECKS_READ,
+      ...checksOf(method.HEALTH_SERVICE_CHECKS),
       says: 'Lists the checks of a service.',
       parameters: { ...BY_NODE, ...NEAR },
-      rpc: method.HEALTH_SERVICE_CHECKS,
       fields: ({ http, context, name }) =>
         serviceFields(http, context, given(name, 'service name'), 'plain'),
-      shows: (reply) => reply.HealthChecks,
     }),
     'GET /v1/health/state/{state}': read({
-      ...CHECKS_READ,
+      ...checksOf(method.HEALTH_CHECKS_IN_STATE),
       says: 'Lists the checks that are `passing`, `warning` or `critical`, or `any`.',
       parameters: { ...BY_NODE, ...NEAR },
-      rpc: method.HEALTH_CHECKS_IN_STATE,
       fields: (asked) => ({ State: given(asked.name, 'check state'), ...nodeFields(asked) }),
-      shows: (reply) => reply.HealthChecks,
     }),
     'GET /v1/health/service/{service}': instances('plain', 'Lists the instances of a service.'),
     'GET /v1/health/connect/{service}': instances(
@@ -79,6 +108,7 @@ function instances(kind: 'plain' | 'connect' | 'ingress', says: string): Operati
   const plan: Read<ServiceSpecificRequest, IndexedCheckServiceNodes> = {
     cached: 'offered',
     method: method.HEALTH_SERVICE_NODES,
+    relays: INSTANCE_RELAYS,
     request: ({ datacenter, options }, http, context, name) =>
       Object.assign(
         options,
@@ -101,16 +131,22 @@ function instances(kind: 'plain' | 'connect' | 'ingress', says: string): Operati
       passing: flag('Only those whose checks all pass.'),
     },
     rpc: plan.method,
+    relays: INSTANCE_RELAYS,
     reply: entriesJson,
     handler: (http, context, name) => answerRead(http, context, plan, name),
   };
 }
 
+/** `null` for an invalid value. */
+function readPassing({ query }: HttpRequest): boolean | null {
+  if (!query.has('passing')) return false;
+  const text = query.get('passing');
+  return text === '' ? true : parseGoBool(text);
+}
+
 /** Called after the query has run, so that an error response has its headers. */
 function wantsPassing(http: HttpRequest, headers: Readonly<Record<string, string>>): boolean {
-  if (!http.query.has('passing')) return false;
-  const text = http.query.get('passing');
-  const wanted = text === '' ? true : parseGoBool(text);
+  const wanted = readPassing(http);
   if (wanted === null) throw new HttpError(400, 'Invalid value for ?passing', headers);
   return wanted;
 }

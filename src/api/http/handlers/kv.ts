@@ -20,14 +20,28 @@ import { completed, datacenterOf, refuseNamespace, tokenOf } from '../options.ts
 import { CAS, DC, flag, READ, text, whole, withheld } from '../parameters.ts';
 import { TRUE } from '../plain-operations.ts';
 import { answerRead, type Read } from '../read.ts';
+import { describeRelay } from '../relay.ts';
 import { isDoubtfulKey, meansOddName, refuseNewKey } from './key-names.ts';
 
 const pairsJson = list(kvPairJson);
 
+const RELAYED_BYTES_MAX = 4096;
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 
 const RECURSE = flag('All keys with this prefix.');
 const EXACT = flag('Keep empty, `.` and `..` parts of the name.');
+
+const RELAYS = [
+  describeRelay({
+    rpc: method.KVS_GET,
+    form: 'pair',
+    // A large value is a third longer in JSON.
+    rows: ({ Entries }: IndexedDirEntries) =>
+      (Entries?.[0]?.Value?.length ?? 0) > RELAYED_BYTES_MAX ? null : Entries,
+    json: pairsJson,
+    suits: ({ query }) => !query.has('raw'),
+  }),
+];
 
 export const KV_ROUTES = routesOf(
   {
@@ -43,6 +57,7 @@ export const KV_ROUTES = routesOf(
         exact: EXACT,
       },
       rpc: method.KVS_GET,
+      relays: RELAYS,
       reply: [pairsJson, list(str), 'text/plain'],
       handler: get,
     },
@@ -83,6 +98,7 @@ function get(http: HttpRequest, context: HttpContext, key: string) {
 /** By far the most frequent read, so this object is not created for each request. */
 const GET: Read<KeyRequest, IndexedDirEntries> = {
   method: method.KVS_GET,
+  relays: RELAYS,
   request: ({ datacenter, options }, _http, _context, key) => {
     if (key === '') throw badRequest('Missing key name');
     return completed(options, { Filter: '', Datacenter: datacenter, Key: key });
