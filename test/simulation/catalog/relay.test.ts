@@ -18,21 +18,24 @@ import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
 import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
 import {
   drawRead,
+  RELAYED_TARGETS,
   type Read,
   RULES,
   registerCrowd,
   send,
+  writeBasics,
   writeSomething,
 } from './relayed-requests.ts';
 
 useRepeatableSignatures();
 afterEach(() => vi.restoreAllMocks());
 
-const READS = 150;
+const READS = 120;
 const DEFAULT_TOKEN = '5ec2e700-0000-4000-8000-00000000000d';
 /** zlib compresses a longer body in another thread, which takes real time. */
 const GZIP_CHARACTERS_MAX = 8_000;
 const OF_AGENTS = new RegExp(`${ROOT}|Master Token`);
+const VIA_SERVER = /(?<="Via":")10\.1\.0\.\d/;
 const READ_METHOD = /^(KVS|Health)\./;
 
 const FORMS_DECLARED = API_ROUTES.flatMap(({ operations }) => operations)
@@ -49,6 +52,9 @@ async function startWithData(seed: number, more: object = {}) {
   for (let round = 0; round < 12; round++) {
     for (const dc of ['dc1', 'dc2']) await writeSomething(sites, random, dc);
   }
+  await writeBasics(sites, random);
+  // Stale reads see it too.
+  await sites.simulation.run(2_000);
   return { sites, random, client: sites.agent('client1') };
 }
 
@@ -76,7 +82,11 @@ function observe(sites: TwoDatacenters) {
     const counted = meter.mock.results
       .map(({ value: { token, caller, operation } }) => ({ token, caller, operation }))
       .filter(({ caller, operation }) => caller === client.address && READ_METHOD.test(operation));
-    const lines = audit.mock.calls.filter((line) => /KVS|Health|GET /.test(JSON.stringify(line)));
+    const texts = audit.mock.calls.map((line) => JSON.stringify(line));
+    // Whether a follower passes a read on to the leader depends on the writes of that moment.
+    const lines = [...new Set(texts.map((text) => text.replace(VIA_SERVER, client.address)))]
+      .filter((text) => /KVS|Health|GET /.test(text))
+      .sort();
     // The agents make reads of their own, with the management token.
     const ofRead = <T>(all: readonly T[]) =>
       all.filter((one) => !OF_AGENTS.test(JSON.stringify(one)));
@@ -87,44 +97,47 @@ function observe(sites: TwoDatacenters) {
 
 describe.each(seeds([1, 2], [3, 4]))('seed %i', (seed) => {
   test('a relayed read has the response and the records of one that is not', async () => {
+    const isEncodingSet = seed % 4 === 3;
     const { sites, random } = await startWithData(seed, {
       acl: { tokens: { default: DEFAULT_TOKEN } },
       translate_wan_addrs: seed % 2 === 1,
       discovery_max_stale: seed % 4 < 2 ? '0s' : '10s',
       http_config: {
-        response_headers: seed % 4 === 3 ? { 'Content-Encoding': 'identity' } : { Custom: 'yes' },
+        response_headers: isEncodingSet ? { 'Content-Encoding': 'identity' } : { Custom: 'yes' },
         block_endpoints: ['/v1/health/node/open-3'],
       },
     });
-    await registerCrowd(sites, random);
     await sites.token(RULES[1] ?? '', { SecretID: DEFAULT_TOKEN });
     const tokens = ['', 'unknown'];
     for (const rules of [...RULES, ...RULES]) tokens.push((await sites.token(rules)).secret);
     const { ask, formsSeen } = observe(sites);
-    let audited = 0;
-    for (let count = 0; count < READS; count++) {
-      if (count % 10 === 0) {
-        await writeSomething(sites, random, pick(random, ['dc1', 'dc1', 'dc2']));
-        // Stale reads see it too.
-        await sites.simulation.run(2_000);
-      }
-      const read = drawRead(random, tokens);
+    const compare = async (read: Read): Promise<void> => {
       // A server caches a reply from its second read on, and then makes its body in another way.
       const first = await ask(read, 'relayed');
       const expected = await ask(read, 'decoded');
       expect({ read, ...first }).toEqual({ read, ...expected });
       expect({ read, ...(await ask(read, 'relayed')) }).toEqual({ read, ...expected });
-      audited += expected.lines.length;
-      if (expected.response.text.length > GZIP_CHARACTERS_MAX) continue;
+      expect(expected.lines).not.toEqual([]);
+      if (expected.response.text.length > GZIP_CHARACTERS_MAX) return;
       const packed = { ...read, headers: { ...read.headers, 'accept-encoding': 'gzip' } };
-      expect({ packed, ...(await ask(packed, 'relayed')) }).toEqual({
-        packed,
-        ...(await ask(packed, 'decoded')),
-      });
+      const relayed = await ask(packed, 'relayed');
+      expect({ packed, ...relayed }).toEqual({ packed, ...(await ask(packed, 'decoded')) });
+    };
+    const headers = { 'x-consul-token': tokens[2] ?? '' };
+    for (const target of RELAYED_TARGETS) await compare({ target, headers, over: 'http1' });
+    const isPlain = (form: string) => !form.endsWith(' gzip');
+    expect(new Set([...formsSeen].filter(isPlain))).toEqual(
+      new Set(FORMS_DECLARED.filter(isPlain)),
+    );
+    expect(formsSeen.has('KVS.Get pair gzip')).toBe(!isEncodingSet);
+    await registerCrowd(sites, random);
+    for (let count = 0; count < READS; count++) {
+      if (count % 10 === 0) {
+        await writeSomething(sites, random, pick(random, ['dc1', 'dc1', 'dc2']));
+        await sites.simulation.run(2_000);
+      }
+      await compare(drawRead(random, tokens));
     }
-    expect(audited).toBeGreaterThanOrEqual(READS);
-    expect(formsSeen.size).toBeGreaterThan(new Set(FORMS_DECLARED).size / 2);
-    expect(FORMS_DECLARED).toEqual(expect.arrayContaining([...formsSeen]));
   });
 
   test('a relayed query outlasts each server, and ends when its client leaves', async () => {

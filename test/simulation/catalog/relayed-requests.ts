@@ -29,6 +29,18 @@ export async function writeSomething(sites: TwoDatacenters, random: SeededRandom
   await sites.root(at, `PUT /v1/catalog/register?dc=${dc}`, instance);
 }
 
+/** Each relay answers one of these, after `writeBasics`. */
+export const RELAYED_TARGETS = [
+  ...['kv/app/a?stale', 'health/service/web?stale', 'health/service/web?stale&passing'],
+  ...['health/node/client1?stale', 'health/checks/web?stale', 'health/state/passing?stale'],
+].map((path) => `/v1/${path}`);
+
+export async function writeBasics(sites: TwoDatacenters, random: SeededRandom): Promise<void> {
+  const at = sites.agent('server1');
+  await sites.root(at, 'PUT /v1/kv/app/a', 'v'.repeat(2_000));
+  await sites.root(at, 'PUT /v1/catalog/register', instanceOf(random, 'web', '1'));
+}
+
 export async function registerCrowd(sites: TwoDatacenters, random: SeededRandom): Promise<void> {
   for (let count = 0; count < CROWD; count++) {
     const instance = instanceOf(random, 'crowd', String(count));
