@@ -9,7 +9,7 @@ import { durationViolation, parseGoDuration } from '../../base/go/duration.ts';
 import { JsonDecodeError, JsonNumber, type JsonValue, parseJson } from '../../base/json/parse.ts';
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
 import { type GoTime, goTimeFromUnixMs, ZERO_TIME } from '../../wire/msgpack/time.ts';
-import { entriesViolation } from './entries.ts';
+import { BODY_ENTRIES_MAX, entriesViolation } from './entries.ts';
 import type { InputShape } from './input-shape.ts';
 import {
   lenientBool,
@@ -41,7 +41,9 @@ export type InputOf<I> = I extends JsonInput<infer T> ? T : never;
 /** Reads a request body. The message of a JsonDecodeError follows `Request decode failed: `. */
 export function decodeJson<T>(input: JsonInput<T>, body: string): T {
   const value = parseJson(body);
-  const excess = entriesViolation(value, input.shape ?? ANY);
+  // Each entry takes two characters at least.
+  const isShort = body.length <= 2 * BODY_ENTRIES_MAX;
+  const excess = isShort ? null : entriesViolation(value, input.shape ?? ANY);
   if (excess !== null) throw new JsonDecodeError(excess);
   return input.read(value, '');
 }
