@@ -1,6 +1,6 @@
 /**
  * The interface of the raft node for its callers. Proposals made in one turn of the event loop go
- * to the node as one batch.
+ * to the node as one batch. A busy leader gathers them for a little longer.
  */
 
 import type { Message, Reply } from '../../machines/messages.ts';
@@ -33,6 +33,15 @@ export interface ConsensusDeps {
   /** The current node; `undefined` before the disk is read, and after the node has ended. */
   node(): RaftNode | undefined;
 }
+
+/**
+ * Each batch costs every server a message, a write and a step of its charts, however few entries it
+ * has. So while this many entries are under way, new proposals wait for them, and form a larger batch.
+ * With fewer writers nothing waits.
+ */
+const BUSY_ENTRIES_MIN = 4;
+/** The longest such wait. Distant servers need several batches under way to keep up their rate. */
+const GATHER_MS_MAX = 5;
 
 const NOTHING = new Uint8Array(0);
 
@@ -208,13 +217,21 @@ class ConsensusFacade implements CreatedConsensus {
           for (const one of proposals) refuse(one.reply, error);
       },
     });
-    // Waits for the end of the turn, not of this callback: each caller has a socket of its own.
+    const node = this.#deps.node();
+    const submit = () => this.#submitAfterTurn(proposals, reply);
+    if (node?.leadership && node.log.lastIndex - node.appliedIndex >= BUSY_ENTRIES_MIN) {
+      void this.#waiters.wait(node.log.lastIndex, GATHER_MS_MAX).then(submit);
+    } else submit();
+    return reply;
+  }
+
+  /** Waits for the end of the turn, not of this callback: each caller has a socket of its own. */
+  #submitAfterTurn(proposals: readonly Proposal[], reply: Reply<unknown>): void {
     this.#deps.clock.setTimeout(() => {
       this.#batch = [];
       const wallMs = this.#deps.clock.now();
       this.#deps.post.send('raft', { type: 'proposals.submitted', proposals, wallMs, reply });
     }, 0);
-    return reply;
   }
 
   #ask(question: WithoutReply<Message<Questions>>): Promise<unknown> {
