@@ -70,7 +70,8 @@ function observe(sites: TwoDatacenters) {
     for (const spy of [audit, meter, calls]) spy.mockClear();
     const response = await sites.simulation.settle(send(sites, client, read));
     // The agent adds its line when it has learned the name of the token.
-    await sites.simulation.run(50);
+    const hasLine = () => audit.mock.calls.some(([type]) => type === 'http');
+    for (let step = 0; step < 200 && !hasLine(); step++) await sites.simulation.run(50);
     const requests = calls.mock.calls.flatMap(([, { name, form }, request, options], at) => {
       if (!READ_METHOD.test(name) || options?.hops !== 0) return [];
       if (calls.mock.settledResults[at]?.value instanceof FormedReply) {
