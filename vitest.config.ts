@@ -71,7 +71,7 @@ export default defineConfig({
     // Simulations allocate much that lives briefly: this saves an eighth of their time.
     execArgv: ['--max-semi-space-size=64'],
     // Translating the sources takes most of the time of a run of one file.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     reporters: ['default', ...MEASURING.reporters, './test/support/summary-reporter.ts'],
     projects: [
       withOwnModules('short, own modules', SHORT),

@@ -228,7 +228,7 @@ function emptySectors(
   let partAt = offset;
   for (const part of parts) {
     const partEnd = partAt + part.length;
-    for (let at = Math.max(partAt, offset + skipped); at < partEnd; ) {
+    for (let at = Math.max(partAt, offset + skipped); at < partEnd;) {
       const next = Math.min(partEnd, at + SECTOR_BYTES - (at % SECTOR_BYTES));
       bits += setBits(part, at - partAt, next - partAt, strayMax);
       at = next;
@@ -266,7 +266,7 @@ export function laterFrameExists(segment: Buffer, { offset, number, salt }: Fram
 
 /** A frame may hold many records, so each is decoded only when it is needed. */
 function* recordsOf(payload: Buffer): Generator<LogRecord, string | undefined> {
-  for (let offset = 0; offset < payload.length; ) {
+  for (let offset = 0; offset < payload.length;) {
     const start = offset + RECORD_HEADER_BYTES;
     const end = start <= payload.length ? start + payload.readUInt32BE(offset) : start;
     const place = `record at ${offset} of a sound frame`;

@@ -30,7 +30,7 @@ import {
 import { sameValue } from '../../src/base/same-value.ts';
 import { SECOND_MS } from '../../src/base/time.ts';
 import type { HostAddress } from '../../src/world/world.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, messageOf, outputOf, type Settled } from '../invoked.ts';
 
 /** A DHCP client may remove an address and add it again, as when it renews a lease. */
 const SETTLE_MS = 3 * SECOND_MS;
@@ -60,7 +60,7 @@ export interface AddressesChanged {
 const s = setup({
   types: {
     context: {} as AddressWatchContext,
-    events: {} as AddressesChanged,
+    events: {} as AddressesChanged | Settled,
     input: {} as AddressWatchInput,
   },
   actors: {
@@ -76,7 +76,7 @@ const s = setup({
   },
   guards: {
     hasAddress: ({ context, event }) =>
-      event.addresses.some(({ address }) => address === context.own.address),
+      messageOf(event).addresses.some(({ address }) => address === context.own.address),
     hasSuccessors: ({ context }, count: number) => successorsOf(context).length === count,
     isSafe: ({ event }) => outputOf(event) === null,
     mayRetreat: ({ context }) => context.mayRetreat,
@@ -90,8 +90,8 @@ const successorOf = (context: AddressHistory): HostAddress =>
   successorsOf(context)[0] ?? context.own;
 
 const noteAddresses = s.assign(({ event }) => ({
-  present: event.addresses,
-  mayRetreat: event.mayRetreat === true,
+  present: messageOf(event).addresses,
+  mayRetreat: messageOf(event).mayRetreat === true,
 }));
 
 const moveOf = ({ own }: AddressHistory, to: HostAddress): Move => ({
@@ -100,7 +100,11 @@ const moveOf = ({ own }: AddressHistory, to: HostAddress): Move => ({
 });
 
 const noteHeld = s.enqueueActions(({ context, event, enqueue }) => {
-  enqueue.assign({ present: event.addresses, before: event.addresses, lost: null });
+  enqueue.assign({
+    present: messageOf(event).addresses,
+    before: messageOf(event).addresses,
+    lost: null,
+  });
   if (context.lost !== null) enqueue({ type: 'report', params: { lost: null } });
 });
 

@@ -10,7 +10,7 @@ import type { Concealed } from '../../src/base/concealed.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import type { AutoConfigResponse } from '../../src/model/cluster/auto-config.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message, Reply } from '../messages.ts';
 
 /** Pause after a round in which no server has answered: doubled each time, up to the maximum. */
@@ -39,7 +39,7 @@ export interface AutoConfigContext extends AutoConfigInput {
 const s = setup({
   types: {
     context: {} as AutoConfigContext,
-    events: {} as AutoConfigEvent,
+    events: {} as AutoConfigEvent | Settled,
     input: {} as AutoConfigInput,
   },
   actors: {
@@ -89,7 +89,7 @@ const noteFailure = s.assign(({ context, event }) => ({
   failures: context.failures + 1,
 }));
 
-const noteRequest = s.assign(({ event }) => ({ request: event, error: null }));
+const noteRequest = s.assign(({ event }) => ({ request: messageOf(event), error: null }));
 
 const announceRetry = {
   type: 'announceRetry',

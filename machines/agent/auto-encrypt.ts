@@ -7,7 +7,7 @@
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { DAY_MS, doubledPauseMs } from '../../src/base/time.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 import { REST_MS } from './certificate-renewal.ts';
 
 /** Pause after a failure: doubled each time, up to the maximum. */
@@ -60,7 +60,7 @@ const pauseMs = (failures: number): number =>
 const s = setup({
   types: {
     context: {} as AutoEncryptContext,
-    events: {} as AutoEncryptEvent,
+    events: {} as AutoEncryptEvent | Settled,
     input: {} as AutoEncryptInput,
   },
   actors: {

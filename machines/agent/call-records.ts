@@ -6,6 +6,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import type { Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 
 /** Each write is flushed, so a busy host writes no more often. A kill loses this time, and a second more. */
@@ -19,8 +20,7 @@ const SETTLED_MS = MINUTE_MS;
 const UNKNOWN_PAUSE_MS = 10 * MINUTE_MS;
 
 export type CallRecordsEvent =
-  | Message<'calls.reported' | 'process.lost' | 'leader.reported'>
-  | { readonly type: 'shutdown' };
+  Message<'calls.reported' | 'process.lost' | 'leader.reported'> | { readonly type: 'shutdown' };
 
 /** How a wait for questions has ended. `unknown`: the server is too old for it, or runs Consul. */
 export type WaitEnd = 'done' | 'failed' | 'unknown';
@@ -38,7 +38,7 @@ export interface CallRecordsContext {
 }
 
 const s = setup({
-  types: { context: {} as CallRecordsContext, events: {} as CallRecordsEvent },
+  types: { context: {} as CallRecordsContext, events: {} as CallRecordsEvent | Settled },
   actors: {
     /** Resolves with whether this host has records. */
     load: fromPromise<boolean>(async () => false),

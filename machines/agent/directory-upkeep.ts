@@ -7,7 +7,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import { SECOND_MS } from '../../src/base/time.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 
 /** Members change in bursts, and one write covers a burst. */
@@ -44,7 +44,7 @@ type UpkeepEvent = Message<
 >;
 
 const s = setup({
-  types: { context: {} as UpkeepContext, events: {} as UpkeepEvent },
+  types: { context: {} as UpkeepContext, events: {} as UpkeepEvent | Settled },
   actors: {
     /** Each reads the current value from its view, and stores it if the directory has another. */
     saveServers: fromPromise<void>(async () => {}),

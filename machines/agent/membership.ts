@@ -13,7 +13,7 @@ import { fromPromise, setup } from 'xstate';
 import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { type MembersView, serverMembers } from '../../src/model/cluster/member.ts';
 import type { Expulsion } from '../../src/model/federation/membership.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 import type { Barred } from '../routes/gossip.ts';
 
@@ -79,7 +79,7 @@ const unbound = () => Promise.reject(new Error('no record to read'));
 const s = setup({
   types: {
     context: {} as MembershipContext,
-    events: {} as MembershipEvent,
+    events: {} as MembershipEvent | Settled,
     input: {} as MembershipInput,
   },
   actors: {

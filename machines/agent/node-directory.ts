@@ -12,7 +12,7 @@ import type { Concealed } from '../../src/base/concealed.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { Delivery } from '../../src/federation/secrets/delivery.ts';
 import type { TlsIdentity } from '../../src/world/world.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message, Reply } from '../messages.ts';
 
 /** Each sender waits for its answer, so only a disk that hangs fills the queue. More are refused. */
@@ -24,8 +24,7 @@ export type FileChange = Message<
 >;
 
 export type DirectoryChange =
-  | FileChange
-  | Message<'certificate.store' | 'trust.store' | 'delivery.store'>;
+  FileChange | Message<'certificate.store' | 'trust.store' | 'delivery.store'>;
 
 export interface NewCertificate {
   readonly certPem: string;
@@ -39,7 +38,7 @@ export interface DirectoryContext {
 }
 
 const s = setup({
-  types: { context: {} as DirectoryContext, events: {} as DirectoryChange },
+  types: { context: {} as DirectoryContext, events: {} as DirectoryChange | Settled },
   actors: {
     writeFile: fromPromise<void, FileChange>(async () => {}),
     /** Resolves with the certificate that the node needs now, or `null` if it keeps its own. */
@@ -88,10 +87,13 @@ function trustOf(step: Step): string | null {
   return change.type === 'trust.store' ? change.caPem : null;
 }
 
-const enqueueChange = s.assign(({ context, event }) => ({ queue: [...context.queue, event] }));
+const enqueueChange = s.assign(({ context, event }) => ({
+  queue: [...context.queue, messageOf(event)],
+}));
 const dequeue = s.assign(({ context }) => ({ queue: context.queue.slice(1) }));
 
-const refuseAsFull = s.enqueueActions(({ event: { reply }, enqueue }) => {
+const refuseAsFull = s.enqueueActions(({ event, enqueue }) => {
+  const { reply } = messageOf(event);
   const error = new Error(`${QUEUE_MAX} changes wait for the data directory: check its disk`);
   enqueue({ type: 'refuse', params: { reply, error } });
 });

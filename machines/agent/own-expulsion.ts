@@ -7,7 +7,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 
 /** Long enough for a start or an election, during which a node reaches no leader either. */
@@ -22,7 +22,7 @@ export interface OwnExpulsionContext {
 }
 
 const s = setup({
-  types: { context: {} as OwnExpulsionContext, events: {} as Message<'contact.changed'> },
+  types: { context: {} as OwnExpulsionContext, events: {} as Message<'contact.changed'> | Settled },
   actors: {
     /** Resolves with the gossip addresses of the servers in the node's directory. */
     readServers: fromPromise<readonly string[]>(async () => []),
@@ -55,7 +55,11 @@ export const ownExpulsionMachine = s.createMachine({
   description: 'Finds out whether a node that reaches no server was expelled, and logs the reason.',
   options: { maxIterations: 1000 },
   context: { isCutOff: true, asked: [] },
-  on: { 'contact.changed': { actions: s.assign(({ event }) => ({ isCutOff: event.isCutOff })) } },
+  on: {
+    'contact.changed': {
+      actions: s.assign(({ event }) => ({ isCutOff: messageOf(event).isCutOff })),
+    },
+  },
   initial: 'waiting',
   states: {
     connected: {

@@ -10,7 +10,7 @@ import type { Concealed } from '../../src/base/concealed.ts';
 import { toError } from '../../src/base/errors/text.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
 import type { TlsMaterial } from '../../src/wire/tls/configurator.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message, Reply } from '../messages.ts';
 import type { ReceiversOf } from '../routes.ts';
 
@@ -53,7 +53,11 @@ export interface ReloadContext extends ReloadInput {
 }
 
 const s = setup({
-  types: { context: {} as ReloadContext, events: {} as ReloadEvent, input: {} as ReloadInput },
+  types: {
+    context: {} as ReloadContext,
+    events: {} as ReloadEvent | Settled,
+    input: {} as ReloadInput,
+  },
   actors: {
     /** Resolves with `null` in an agent that has no configuration to read. */
     read: fromPromise<Reading | null>(async () => null),
@@ -93,7 +97,7 @@ function deliveriesOf({ receivers }: ReloadContext, plan: Concealed<AgentPlan>):
   return receivers.map((to) => ({ to, plan }));
 }
 
-const queue = s.assign(({ context, event }) => ({ queued: [...context.queued, event] }));
+const queue = s.assign(({ context, event }) => ({ queued: [...context.queued, messageOf(event)] }));
 
 const takeGiven = s.assign(({ context }) => {
   const [first, ...queued] = context.queued;

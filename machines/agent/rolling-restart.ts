@@ -12,7 +12,7 @@
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import type { RestartNode } from '../../src/model/cluster/restart.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 
 const REPEAT_MS = 2_000;
 export const LOOK_MS = 500;
@@ -62,7 +62,7 @@ export function healthyLooksNeeded({ lookMs }: Pick<RollingRestartInput, 'lookMs
   return Math.ceil(HEALTHY_MS / lookMs) + 1;
 }
 
-function lookOf(event: RollingRestartEvent): Look {
+function lookOf(event: RollingRestartEvent | Settled): Look {
   return event.type === 'look.succeeded' ? event.look : { nodes: [], passing: [] };
 }
 
@@ -105,7 +105,7 @@ function lackOf(look: Look, context: Context): string {
 const s = setup({
   types: {
     context: {} as Context,
-    events: {} as RollingRestartEvent,
+    events: {} as RollingRestartEvent | Settled,
     input: {} as RollingRestartInput,
   },
   actors: {
@@ -142,7 +142,7 @@ const s = setup({
 const nameOf = ({ context }: { readonly context: Context }) => ({ node: context.pending[0] ?? '' });
 
 const noteError = s.assign(({ event }) => ({
-  waiting: 'error' in event ? event.error : '',
+  waiting: 'error' in event ? failureOf(event) : '',
   healthyLooks: 0,
 }));
 const noteObstacle = s.assign(({ context, event }) => ({

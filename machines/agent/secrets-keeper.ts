@@ -11,7 +11,7 @@
 import { fromPromise, setup } from 'xstate';
 import type { Concealed } from '../../src/base/concealed.ts';
 import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 
 const PAUSE_FIRST_MS = 250;
@@ -59,7 +59,7 @@ export interface KeeperContext extends Recovery {
 const s = setup({
   types: {
     context: {} as KeeperContext,
-    events: {} as Message<'lan-members.changed' | 'lan-stream.undecryptable'>,
+    events: {} as Message<'lan-members.changed' | 'lan-stream.undecryptable'> | Settled,
   },
   actors: {
     readServers: fromPromise<Servers>(async () => ({ areKnown: true, takePart: true })),

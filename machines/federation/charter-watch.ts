@@ -28,8 +28,7 @@ interface CharterWatchContext extends CharterSummary {
 }
 
 type CharterWatchEvent =
-  | CharterChanged
-  | Message<'leadership.gained' | 'leadership.lost' | 'wan-members.changed'>;
+  CharterChanged | Message<'leadership.gained' | 'leadership.lost' | 'wan-members.changed'>;
 
 function isBehind({ leading, view, edition }: CharterWatchContext): boolean {
   return leading && aheadOf(view, edition).length > 0;

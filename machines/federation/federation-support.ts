@@ -19,8 +19,7 @@ export interface SupportContext {
 }
 
 export type SupportEvent =
-  | FederationStatesChanged
-  | Message<'lan-members.changed' | 'wan-members.changed'>;
+  FederationStatesChanged | Message<'lan-members.changed' | 'wan-members.changed'>;
 
 const s = setup({
   types: {

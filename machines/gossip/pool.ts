@@ -45,11 +45,7 @@ export interface PoolContext {
 
 /** Messages that this chart handles. All others are passed to `stepPool`. */
 type OutsideTable =
-  | 'members.leave'
-  | 'figures.read'
-  | 'stream.opened'
-  | 'stream.failed'
-  | 'stream.accepted';
+  'members.leave' | 'figures.read' | 'stream.opened' | 'stream.failed' | 'stream.accepted';
 
 /** The actor adds the monotonic time to every event. */
 type Timed<E> = E & { readonly nowMs?: number };

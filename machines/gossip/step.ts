@@ -62,11 +62,7 @@ import { advance, dueMs } from './upkeep.ts';
 import { type QueueName, Work } from './work.ts';
 
 type Command =
-  | 'members.join'
-  | 'members.force-leave'
-  | 'user-event.fire'
-  | 'keys.change'
-  | 'keys.set';
+  'members.join' | 'members.force-leave' | 'user-event.fire' | 'keys.change' | 'keys.set';
 
 export type PoolCommand = Message<Command> | SerfRequest;
 

@@ -8,7 +8,7 @@
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 
 export const RETRY_FIRST_MS = SECOND_MS;
 export const RETRY_MAX_MS = 30 * SECOND_MS;
@@ -17,8 +17,7 @@ export const RENEWAL_MIN_MS = 5 * SECOND_MS;
 
 /** What the hub has answered. A renewal that has got no answer rejects. */
 export type Renewal =
-  | { readonly outcome: 'renewed'; readonly lifeMs: number }
-  | { readonly outcome: 'over' };
+  { readonly outcome: 'renewed'; readonly lifeMs: number } | { readonly outcome: 'over' };
 
 export type LaptopSessionEvent =
   /** The wall clock has jumped, as after a sleep. */
@@ -46,7 +45,7 @@ export interface LaptopSessionContext extends LaptopSessionInput {
 const s = setup({
   types: {
     context: {} as LaptopSessionContext,
-    events: {} as LaptopSessionEvent,
+    events: {} as LaptopSessionEvent | Settled,
     input: {} as LaptopSessionInput,
   },
   actors: {

@@ -6,7 +6,7 @@
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { SECOND_MS } from '../../src/base/time.ts';
 import type { Setback, Setbacks } from '../../src/server/moves/asking.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 
 /** A round sends nothing for places that have answered, are offline or must wait. */
 const ROUND_MS = 2 * SECOND_MS;
@@ -40,7 +40,7 @@ function shortened({ pauses }: Context, byMs: number): Context['pauses'] {
 }
 
 const s = setup({
-  types: { context: {} as Context, events: {} as AddressMovesEvent },
+  types: { context: {} as Context, events: {} as AddressMovesEvent | Settled },
   actors: {
     /** Sends `moves.changed` at once, and after each change. */
     storeWatch: fromCallback(() => {}),
@@ -66,7 +66,11 @@ export const addressMovesMachine = s.createMachine({
   options: { maxIterations: 1000 },
   context: { isMoving: false, pauses: new Map() },
   invoke: { src: 'storeWatch' },
-  on: { 'moves.changed': { actions: s.assign(({ event }) => ({ isMoving: event.isMoving })) } },
+  on: {
+    'moves.changed': {
+      actions: s.assign(({ event }) => ({ isMoving: messageOf(event).isMoving })),
+    },
+  },
   initial: 'settled',
   states: {
     settled: {

@@ -10,7 +10,7 @@ import { fromCallback, fromPromise, setup } from 'xstate';
 import { textOf } from '../../src/base/errors/text.ts';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import type { IndexedCARoots } from '../../src/model/ca/connect-ca.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Pause between the polls of a secondary: the rate of Consul's watch of the primary's roots. */
@@ -41,7 +41,11 @@ export interface ConnectCaContext extends ConnectCaInput {
 }
 
 const s = setup({
-  types: { context: {} as ConnectCaContext, events: {} as RetryEvent, input: {} as ConnectCaInput },
+  types: {
+    context: {} as ConnectCaContext,
+    events: {} as RetryEvent | Settled,
+    input: {} as ConnectCaInput,
+  },
   actors: {
     /** Publishes the state of a secondary's copy while the authority runs. */
     published: fromCallback(() => {}),

@@ -11,7 +11,7 @@ import { sameGateways } from '../../src/federation/same-gateways.ts';
 import type { CheckServiceNode } from '../../src/model/catalog/catalog.ts';
 import type { FederationState } from '../../src/model/federation/federation-state.ts';
 import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 import { onRetry, type RetryEvent } from './retry.ts';
 
@@ -47,7 +47,7 @@ function mustWrite(state: OwnState): boolean {
 const s = setup({
   types: {
     context: {} as AntiEntropyContext,
-    events: {} as RetryEvent | Message<'federation-states.supported'>,
+    events: {} as RetryEvent | Message<'federation-states.supported'> | Settled,
   },
   actors: {
     /**

@@ -9,7 +9,7 @@
 
 import { type AnyEventObject, fromCallback, fromPromise, setup } from 'xstate';
 import { HOUR_MS, SECOND_MS } from '../../src/base/time.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 
 const CONFIRM_MS = 1_500;
 /** The changes of a burst, such as many logins, share one review. */
@@ -27,7 +27,7 @@ export type HolderReviewEvent = { readonly type: 'rights.changed' };
 const NO_REVIEW: Review = { version: 0, suspects: [] };
 
 const s = setup({
-  types: { context: {} as Review, events: {} as HolderReviewEvent },
+  types: { context: {} as Review, events: {} as HolderReviewEvent | Settled },
   actors: {
     review: fromPromise<Review, readonly string[]>(async () => NO_REVIEW),
     prune: fromPromise(async () => {}),

@@ -10,7 +10,7 @@
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs, SECOND_MS } from '../../src/base/time.ts';
 import type { PhaseAttempt } from '../../src/server/phase-attempt.ts';
-import { failureOf } from '../invoked.ts';
+import { failureOf, type Settled } from '../invoked.ts';
 
 const PAUSE_FIRST_MS = 50;
 const PAUSE_MOST_MS = SECOND_MS;
@@ -70,7 +70,7 @@ function successorOf(next: Successors, traits: readonly string[]): string | unde
   return next.find(({ when }) => when === undefined || traits.includes(when))?.to;
 }
 
-function runIn(event: PhaseEvent): StoredRun | null {
+function runIn(event: PhaseEvent | Settled): StoredRun | null {
   if (event.type !== 'phase.stored') return null;
   return { id: event.id, phase: event.phase, traits: event.traits };
 }
@@ -85,7 +85,7 @@ function isArrow({ to, among }: Arrow, stored: StoredRun | null): boolean {
 }
 
 const s = setup({
-  types: { context: {} as PhaseContext, events: {} as PhaseEvent },
+  types: { context: {} as PhaseContext, events: {} as PhaseEvent | Settled },
   actors: {
     /** Reports the stored run at once, and after each write of its record. */
     storeWatch: fromCallback(() => {}),

@@ -8,7 +8,7 @@
 import { fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import type { Loss } from '../../src/state/fsm/primary-join.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 import { onRetry, type RetryEvent } from './retry.ts';
 
 /** Time between comparisons, and between warnings, while no operator has agreed. */
@@ -26,7 +26,7 @@ export interface PrimaryJoinContext {
 }
 
 const s = setup({
-  types: { context: {} as PrimaryJoinContext, events: {} as RetryEvent },
+  types: { context: {} as PrimaryJoinContext, events: {} as RetryEvent | Settled },
   actors: {
     /**
      * Resolves with `refused` if the store records a conflict about the primary's identity, with

@@ -10,7 +10,7 @@
 
 import { type AnyEventObject, fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 
 export interface ExchangeTimes {
   readonly intervalMs: number;
@@ -68,7 +68,7 @@ const s = setup({
   types: {
     context: {} as ExchangeContext,
     input: {} as ExchangeTimes,
-    events: {} as { readonly type: 'record.changed' },
+    events: {} as { readonly type: 'record.changed' } | Settled,
   },
   actors: {
     /** For an urgent record: reports as soon as it has another version than the given one. */

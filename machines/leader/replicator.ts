@@ -7,7 +7,7 @@
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs } from '../../src/base/time.ts';
 import { type Bucket, fullBucket, takeToken } from '../../src/world/token-bucket.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 import { onRetry, type RetryEvent } from './retry.ts';
 
@@ -52,7 +52,7 @@ export interface ReplicatorContext {
 const s = setup({
   types: {
     context: {} as ReplicatorContext,
-    events: {} as RetryEvent | Message<'federation-states.supported'>,
+    events: {} as RetryEvent | Message<'federation-states.supported'> | Settled,
     input: {} as ReplicatorInput,
   },
   actors: {

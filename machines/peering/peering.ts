@@ -17,7 +17,7 @@ import {
 import type { PeerLink } from '../../src/server/peering/link.ts';
 import type { PeeringReport, StreamActivity } from '../../src/server/peering/view.ts';
 import type { Handle } from '../handle.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 
 /**
  * The interval of heartbeats is the same as in Consul, which ends a stream after two minutes
@@ -132,7 +132,11 @@ function reportOf(context: PeeringContext, phase: Phase): PeeringReport {
 const isEnded = ({ stage }: PeeringRow): boolean => stage === 'deleted' || stage === 'terminated';
 
 const s = setup({
-  types: { context: {} as PeeringContext, events: {} as PeeringEvent, input: {} as PeeringRow },
+  types: {
+    context: {} as PeeringContext,
+    events: {} as PeeringEvent | Settled,
+    input: {} as PeeringRow,
+  },
   actors: {
     barrier: fromPromise<void>(() => new Promise(() => {})),
     dial: fromPromise<DialOutcome, DialInput>(() => new Promise(() => {})),

@@ -9,7 +9,7 @@
 
 import { fromCallback, fromPromise, setup, stateIn } from 'xstate';
 import type { Concealed } from '../../src/base/concealed.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 import type { Reply } from '../reply.ts';
 
@@ -58,7 +58,7 @@ interface Context extends RoundResult {
 }
 
 const s = setup({
-  types: { context: {} as Context, events: {} as DataRequest | GroupChanged },
+  types: { context: {} as Context, events: {} as DataRequest | GroupChanged | Settled },
   actors: {
     watchGroup: fromCallback(() => {}),
     compare: fromPromise<RoundResult>(async () => ({ isSettled: true, hashingMs: 0 })),
@@ -106,7 +106,7 @@ const begin = s.assign(({ context }) => ({ comparedGroup: context.group }));
 const noteResult = s.assign(({ event }) => outputOf(event) as RoundResult);
 const noteSnapshots = s.assign(({ event }) => ({ wereSnapshotsEqual: outputOf(event) === true }));
 const enqueue = s.assign(({ context, event }) =>
-  event.type === 'group.changed' ? {} : { queue: [...context.queue, event] },
+  event.type === 'group.changed' ? {} : { queue: [...context.queue, messageOf(event)] },
 );
 /** What a request has found or changed is looked at again soon. */
 const dequeue = s.assign(({ context }) => ({

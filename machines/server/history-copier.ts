@@ -41,8 +41,7 @@ export interface CopierEvent {
 
 /** A server has given all that it has of the writes up to `through`, or has failed to. */
 type Attempt =
-  | Pick<HistoryGaps, 'log' | 'through'>
-  | { readonly failures: number; readonly nextMs: number };
+  Pick<HistoryGaps, 'log' | 'through'> | { readonly failures: number; readonly nextMs: number };
 
 interface CopierContext {
   readonly lack: HistoryGaps | null;

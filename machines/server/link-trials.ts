@@ -9,7 +9,7 @@ import { fromPromise, setup } from 'xstate';
 import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { LinksLook } from '../../src/federation/overview/trials.ts';
 import type { Problem } from '../../src/model/federation/overview.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message, Reply } from '../messages.ts';
 
 const PAUSE_MS = { min: 10 * SECOND_MS, max: 5 * MINUTE_MS };
@@ -64,7 +64,7 @@ function withOutcome(context: Context, { found, atMs }: TrialOutcome): Partial<C
 const s = setup({
   types: {
     context: {} as Context,
-    events: {} as Message<'trials.wanted' | 'trials.await'>,
+    events: {} as Message<'trials.wanted' | 'trials.await'> | Settled,
   },
   actors: {
     /** Never rejects. */
@@ -75,16 +75,19 @@ const s = setup({
     answer: (_, _params: { readonly callers: readonly Reply<null>[] }) => {},
   },
   guards: {
-    isTrialDue: ({ context, event }) => dueLinks(context, event.look).length > 0,
+    isTrialDue: ({ context, event }) => dueLinks(context, messageOf(event).look).length > 0,
     isAnotherDue: ({ context }) => context.due.length > 1,
   },
 });
 
-const beginRound = s.assign(({ context, event: { look } }) => ({
-  due: dueLinks(context, look),
-  aclIndex: look.aclIndex,
-  trials: new Map([...context.trials].filter(([name]) => look.links.has(name))),
-}));
+const beginRound = s.assign(({ context, event }) => {
+  const { look } = messageOf(event);
+  return {
+    due: dueLinks(context, look),
+    aclIndex: look.aclIndex,
+    trials: new Map([...context.trials].filter(([name]) => look.links.has(name))),
+  };
+});
 const addCaller = s.assign(({ context: { callers }, event }) =>
   event.type === 'trials.await' ? { callers: [...callers, event.reply] } : {},
 );

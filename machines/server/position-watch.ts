@@ -7,7 +7,7 @@
 import { fromPromise, setup } from 'xstate';
 import { doubledPauseMs, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { Outcome } from '../../src/server/withdrawals/catch-up.ts';
-import { failureOf, outputOf } from '../invoked.ts';
+import { failureOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 
 /** The log or the replication nearly always brings a withdrawal within this time. */
@@ -31,7 +31,7 @@ export type PositionWatchEvent =
   | { readonly type: 'claims.read'; readonly claims: string };
 
 const s = setup({
-  types: { context: {} as PositionWatchContext, events: {} as PositionWatchEvent },
+  types: { context: {} as PositionWatchContext, events: {} as PositionWatchEvent | Settled },
   actors: {
     /** Rejects if a claim counts, and no server has given its withdrawals. */
     catchUp: fromPromise<Outcome>(() => new Promise(() => {})),

@@ -9,7 +9,7 @@
 
 import { fromPromise, setup } from 'xstate';
 import type { Concealed } from '../../src/base/concealed.ts';
-import { outputOf } from '../invoked.ts';
+import { messageOf, outputOf, type Settled } from '../invoked.ts';
 import type { Message } from '../messages.ts';
 import type { Reply } from '../reply.ts';
 
@@ -24,7 +24,7 @@ interface RecordOwnerContext {
 const s = setup({
   types: {
     context: {} as RecordOwnerContext,
-    events: {} as Request | Message<'record.resume'>,
+    events: {} as Request | Message<'record.resume'> | Settled,
   },
   actors: {
     /** Resolves with the answer when all writes of the change are committed. */
@@ -58,7 +58,7 @@ function currentChange(context: RecordOwnerContext): RequestedChange {
 }
 
 const enqueue = s.assign(({ context, event }) =>
-  event.type === 'record.resume' ? {} : { queue: [...context.queue, event] },
+  event.type === 'record.resume' ? {} : { queue: [...context.queue, messageOf(event)] },
 );
 
 const dequeue = s.assign(({ context }) => ({ queue: context.queue.slice(1) }));

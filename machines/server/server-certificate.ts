@@ -8,14 +8,14 @@ import { assign, fromCallback, fromPromise, setup } from 'xstate';
 import type { Concealed } from '../../src/base/concealed.ts';
 import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import type { TlsIdentity } from '../../src/world/world.ts';
+import type { Settled } from '../invoked.ts';
 
 /** The shortest life of a certificate is an hour. */
 const LOOK_MS = MINUTE_MS;
 const PAUSE_MOST_MS = 30 * SECOND_MS;
 
 export type ServerCertificateEvent =
-  | { readonly type: 'signer.changed' }
-  | { readonly type: 'clock.read'; readonly nowMs: number };
+  { readonly type: 'signer.changed' } | { readonly type: 'clock.read'; readonly nowMs: number };
 
 export interface SignedCertificate {
   readonly identity: Concealed<TlsIdentity>;
@@ -30,7 +30,10 @@ interface ServerCertificateContext {
 }
 
 const s = setup({
-  types: { context: {} as ServerCertificateContext, events: {} as ServerCertificateEvent },
+  types: {
+    context: {} as ServerCertificateContext,
+    events: {} as ServerCertificateEvent | Settled,
+  },
   actors: {
     /** Reports the first signing key of the datacenter, and each later one. */
     signer: fromCallback(() => {}),

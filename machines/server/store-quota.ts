@@ -34,8 +34,7 @@ export interface StoreQuotaContext extends Measurement {
 }
 
 export type StoreQuotaEvent =
-  | ({ readonly type: 'store.measured' } & Measurement)
-  | Message<'configuration.reloaded'>;
+  ({ readonly type: 'store.measured' } & Measurement) | Message<'configuration.reloaded'>;
 
 function measured(before: StoreQuotaContext, { percent, epoch }: Measurement): StoreQuotaContext {
   const isFound = epoch === '' || epoch !== before.epoch;

@@ -16,7 +16,7 @@ import type { SiteLinkOffer } from '../../src/federation/sites/handshake.ts';
 import type { SiteLinkReport } from '../../src/federation/sites/view.ts';
 import type { LinkRefusal, SiteReport } from '../../src/model/federation/site.ts';
 import type { Handle } from '../handle.ts';
-import { outputOf } from '../invoked.ts';
+import { outputOf, type Settled } from '../invoked.ts';
 
 const PAUSE = { firstMs: 250, mostMs: 4 * SECOND_MS };
 /** The pause after a refusal that only an operator can end. */
@@ -93,7 +93,11 @@ function reportOf(
 }
 
 const s = setup({
-  types: { context: {} as SiteLinkContext, events: {} as SiteLinkEvent, input: {} as SiteLinkRow },
+  types: {
+    context: {} as SiteLinkContext,
+    events: {} as SiteLinkEvent | Settled,
+    input: {} as SiteLinkRow,
+  },
   actors: {
     /** Tries each gateway of the hub once. Its input is the number of failed rounds. */
     dial: fromPromise<DialOutcome, number>(() => new Promise(() => {})),

@@ -11,6 +11,7 @@
 
 import { fromCallback, fromPromise, setup } from 'xstate';
 import { doubledPauseMs, MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import { messageOf, type Settled } from '../invoked.ts';
 
 /** The hub refuses a site that reports more than once a second for long. */
 const SPACING_MS = SECOND_MS;
@@ -75,7 +76,7 @@ function endedAfter({ ended }: Context, event: SiteReportsEvent): Context['ended
 }
 
 const s = setup({
-  types: { context: {} as Context, events: {} as SiteReportsEvent },
+  types: { context: {} as Context, events: {} as SiteReportsEvent | Settled },
   actors: {
     /** Sends `peerings.changed` at once, and that or `report.needed` after each change of the store. */
     storeWatch: fromCallback(() => {}),
@@ -103,7 +104,7 @@ const need = s.assign({ isNeeded: true });
 
 const note = s.assign(({ context, event }) => ({
   nowMs: 'nowMs' in event ? event.nowMs : context.nowMs,
-  ended: endedAfter(context, event),
+  ended: endedAfter(context, messageOf(event)),
   isSilent: event.type === 'link.silent' || (context.isSilent && event.type !== 'link.heard'),
 }));
 

@@ -7,12 +7,7 @@ import { type Authorizer, type DefaultPolicy, PolicyAuthorizer } from './authori
 import { NO_RULES } from './rules.ts';
 
 export type AgentTokenName =
-  | 'default'
-  | 'agent'
-  | 'recovery'
-  | 'replication'
-  | 'registration'
-  | 'dns';
+  'default' | 'agent' | 'recovery' | 'replication' | 'registration' | 'dns';
 
 /** By all names that old and new versions of clients use. */
 const NAMES: Readonly<Record<string, AgentTokenName>> = {

@@ -5,9 +5,7 @@ import type { Settings } from './settings.ts';
 
 type Section = 'internal_rpc' | 'https' | 'grpc';
 type TextName =
-  | `ca_${'file' | 'path'}`
-  | `${'cert' | 'key'}_file`
-  | `tls_${'cipher_suites' | 'min_version'}`;
+  `ca_${'file' | 'path'}` | `${'cert' | 'key'}_file` | `tls_${'cipher_suites' | 'min_version'}`;
 
 export interface ListenerTlsPlan extends TlsFiles {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';

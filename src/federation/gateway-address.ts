@@ -6,8 +6,7 @@ import ipaddr from 'ipaddr.js';
 const GATEWAY_PORT_DEFAULT = 8443;
 
 export type GatewayAddress =
-  | { readonly ok: true; readonly address: string }
-  | { readonly ok: false; readonly text: string };
+  { readonly ok: true; readonly address: string } | { readonly ok: false; readonly text: string };
 
 /** Whether the entry is a go-discover configuration instead of an address. */
 export function isDiscovery(entry: string): boolean {

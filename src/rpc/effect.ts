@@ -64,9 +64,7 @@ interface Change<Request, Reply> extends Naming<Request, Reply> {
 }
 
 export type Effect<Request, Reply> =
-  | Read<Request, Reply>
-  | SecretRead<Request, Reply>
-  | Change<Request, Reply>;
+  Read<Request, Reply> | SecretRead<Request, Reply> | Change<Request, Reply>;
 
 /** A method, or a call of another protocol. */
 export interface Declared<Request = unknown, Reply = unknown> {

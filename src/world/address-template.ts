@@ -27,8 +27,7 @@ export type { HostInterface } from './address-template/evaluate.ts';
 
 /** The expanded text, or the reason why the template is invalid. */
 export type Expansion =
-  | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly text: string } | { readonly ok: false; readonly reason: string };
 
 /** Replaces every `{{ … }}` of `text`. */
 export function expandTemplate(text: string, interfaces: readonly HostInterface[]): Expansion {

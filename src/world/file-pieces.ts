@@ -40,7 +40,7 @@ export class FileAppender {
 
 /** Reads a whole open file, piece by piece. */
 export async function* filePieces(file: DiskFile): AsyncGenerator<Uint8Array> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const piece = await file.read(at, PIECE_BYTES);
     if (piece.length === 0) return;
     at += piece.length;

@@ -1,6 +1,6 @@
 /** Compiled rules compared with the documentation, implemented as simply and slowly as possible. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../src/acl/authorizer.ts';
 import { parseRules } from '../../src/acl/parse.ts';
@@ -67,8 +67,8 @@ function reference(policies: readonly PolicyOptions[], { right, name }: Question
   return allows(exact ?? longestPrefix(rules, name));
 }
 
-it('decides as documented, for random policies and every question about their names', () => {
-  fc.assert(
+it('decides as documented, for random policies and every question about their names', async () => {
+  await fc.assert(
     fc.property(fc.array(policy, { maxLength: 4 }), (policies) => {
       const parsed = policies.map((one) => parseRules(textOf(one)));
       const authorizer = new PolicyAuthorizer(parsed, 'deny');
@@ -81,11 +81,11 @@ it('decides as documented, for random policies and every question about their na
   );
 });
 
-it('decides the same when some of the policies are large, and shared with other tokens', () => {
+it('decides the same when some of the policies are large, and shared with other tokens', async () => {
   const filler = parseRules(
     Array.from({ length: 64 }, (_, at) => `event "z${at}" { policy = "read" }`).join('\n'),
   ).named;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(policy, fc.boolean()), { maxLength: 4 }), (given) => {
       const parsed = given.map(([one, isLarge]) => {
         const rules = parseRules(textOf(one));
@@ -105,10 +105,10 @@ it('decides the same when some of the policies are large, and shared with other 
   );
 });
 
-it('skips the filter of a list of keys only if each of them may be read, or none', () => {
+it('skips the filter of a list of keys only if each of them may be read, or none', async () => {
   const names = [...new Set(QUESTIONS.map(({ name }) => name))];
   const defaults = fc.constantFrom('allow' as const, 'deny' as const);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(policy, { maxLength: 4 }), defaults, (policies, unruled) => {
       const parsed = policies.map((one) => parseRules(textOf(one)));
       const may = new PolicyAuthorizer(parsed, unruled);

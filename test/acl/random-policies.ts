@@ -1,6 +1,6 @@
 /** Random policies and questions with few names, so that their rules overlap. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Right } from '../../src/acl/authorizer.ts';
 import type { Level, NamedResource } from '../../src/acl/rules.ts';
 

@@ -1,6 +1,6 @@
 // The state machine pauses within a costly batch. What is read or frozen meanwhile must match its index.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { createFsmActor, SLICE_MS } from '../../actors/fsm.ts';
@@ -74,7 +74,7 @@ const BATCHES = fc.array(fc.nat(ENTRY_MS_MAX), { minLength: 1, maxLength: 12 });
 const RUNS = { seed: 1, numRuns: 20 };
 
 it('lets others run within a costly batch, and reports each entry once', async () => {
-  const property = fc.asyncProperty(BATCHES, async (entryMs) => {
+  const property = fc.property(BATCHES, async (entryMs) => {
     const { clock, reports, freeze } = commitBatch(entryMs);
     void freeze();
     for (let beganMs = 0; !clock.isIdle; await clock.turn()) {
@@ -92,29 +92,24 @@ it('lets others run within a costly batch, and reports each entry once', async (
 });
 
 it('a snapshot has the whole batch, whenever it is asked for, and nothing of the next', async () => {
-  const property = fc.asyncProperty(
-    BATCHES,
-    fc.nat(3),
-    fc.nat(3),
-    async (entryMs, before, after) => {
-      const { actor, clock, fsm, freeze } = commitBatch(entryMs);
-      for (let round = 0; round < before; round++) await clock.turn();
-      const frozen = freeze();
-      for (let round = 0; round < after; round++) await clock.turn();
-      const next = entryMs.length + 1;
-      actor.send({ type: 'entries.committed', entries: [createEntry(next)], throughIndex: next });
-      await clock.finish();
-      const restored = new Fsm({ log: silentLog });
-      await restored.restore((await frozen).chunks, entryMs.length);
-      expect(readLastIndex(restored.store.view())).toBe(entryMs.length);
-      expect(readLastIndex(fsm.store.view())).toBe(next);
-    },
-  );
+  const property = fc.property(BATCHES, fc.nat(3), fc.nat(3), async (entryMs, before, after) => {
+    const { actor, clock, fsm, freeze } = commitBatch(entryMs);
+    for (let round = 0; round < before; round++) await clock.turn();
+    const frozen = freeze();
+    for (let round = 0; round < after; round++) await clock.turn();
+    const next = entryMs.length + 1;
+    actor.send({ type: 'entries.committed', entries: [createEntry(next)], throughIndex: next });
+    await clock.finish();
+    const restored = new Fsm({ log: silentLog });
+    await restored.restore((await frozen).chunks, entryMs.length);
+    expect(readLastIndex(restored.store.view())).toBe(entryMs.length);
+    expect(readLastIndex(fsm.store.view())).toBe(next);
+  });
   await fc.assert(property, RUNS);
 });
 
 it('a comparison that begins in a pause gets the exact state of each index', async () => {
-  const property = fc.asyncProperty(BATCHES, async (entryMs) => {
+  const property = fc.property(BATCHES, async (entryMs) => {
     const { clock, fsm } = commitBatch(entryMs);
     expect(readLastIndex(fsm.store.applied())).toBe(fsm.store.applied().appliedIndex);
     await fsm.keepingRecent(async (recent) => {

@@ -1,12 +1,12 @@
 /** Goal: base64 is accepted and refused as by Go's standard decoder. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeGoBase64 } from '../../src/base/go/base64.ts';
 
-it('skips line breaks at any place', () => {
+it('skips line breaks at any place', async () => {
   const breaks = fc.array(fc.tuple(fc.nat(), fc.constantFrom('\n', '\r\n')), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), breaks, (value, places) => {
       const bytes = Buffer.from(value);
       const chars = [...bytes.toString('base64')];

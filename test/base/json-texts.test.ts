@@ -1,6 +1,6 @@
 /** Long texts are scanned in another way than short ones. Both agree with `JSON.parse`. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { JsonDecodeError, parseJson } from '../../src/base/json/parse.ts';
 
@@ -17,8 +17,8 @@ const piece = fc.constantFrom(
   '\n',
 );
 
-it('reads a text of any length, or refuses it', () => {
-  fc.assert(
+it('reads a text of any length, or refuses it', async () => {
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), fc.constantFrom('"]', ''), (pieces, end) => {
       const json = `["${pieces.join('')}${end}`;
       let expected: unknown;

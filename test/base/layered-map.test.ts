@@ -1,6 +1,6 @@
 // A layered map has the same content as a plain one, and the maps below it stay unchanged.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LayeredMap } from '../../src/base/layered-map.ts';
 
@@ -12,8 +12,8 @@ const write = fc.record({
   value: fc.option(fc.nat(), { nil: null, freq: 3 }),
 });
 
-test('equals a plain map, through generations of writes', () => {
-  fc.assert(
+test('equals a plain map, through generations of writes', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(SIZE_MAX),
       fc.array(fc.array(write, { maxLength: 50 }), { maxLength: 12 }),
@@ -54,11 +54,15 @@ test('equals a plain map, through generations of writes', () => {
   );
 });
 
-test('equals a plain map when it is large enough for several layers', () => {
+test('equals a plain map when it is large enough for several layers', async () => {
   const plain = new Map(Array.from({ length: 5_000 }, (_, at) => [at, at]));
   let map: ReadonlyMap<number, number> = new Map(plain);
   const kept: (readonly [ReadonlyMap<number, number>, ReadonlyMap<number, number>])[] = [];
-  const writes = fc.sample(fc.nat(6_000), { numRuns: 3_000, seed: 1, unbiased: true });
+  const writes = await fc.sample<number>(fc.nat(6_000), {
+    numRuns: 3_000,
+    seed: 1,
+    plugins: [fc.unbiased()],
+  });
   for (const [at, key] of writes.entries()) {
     const next: Map<number, number> | LayeredMap<number, number> = LayeredMap.over(map);
     for (const one of [next, plain]) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { borrowCopy, giveBack, share } from '../../src/base/spare-buffers.ts';
 
@@ -9,7 +9,7 @@ const length = fc.oneof(
   fc.constantFrom(16_383, 16_384, 16_400, 16_401, 65_536, SIZE_MAX + 16, SIZE_MAX + 17),
 );
 
-it('keeps a copy intact until it is given back, in at most twice its size', () => {
+it('keeps a copy intact until it is given back, in at most twice its size', async () => {
   const writes = fc.array(fc.record({ length, isDone: fc.boolean() }), { maxLength: 12 });
   const property = fc.property(writes, (all) => {
     const held = all.flatMap(({ length, isDone }, mark) => {
@@ -23,7 +23,7 @@ it('keeps a copy intact until it is given back, in at most twice its size', () =
       giveBack(copy);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
 });
 
 it('uses a buffer again once its last user has given it back', () => {

@@ -73,7 +73,7 @@ async function measure(scene: Scene, job: () => Promise<unknown>) {
 }
 
 async function idle(scene: Scene, ms: number): Promise<void> {
-  for (const endMs = performance.now() + ms; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + ms; performance.now() < endMs;) {
     await scene.write?.();
     await pause(Math.max(0, Math.min(WRITE_EVERY_MS, endMs - performance.now())));
   }

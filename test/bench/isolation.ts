@@ -55,7 +55,7 @@ async function writeTimes(written: Federation, loaded: Federation | undefined): 
   });
   const request = { method: 'PUT', body: 'value', headers: { 'X-Consul-Token': written.token } };
   const times: number[] = [];
-  for (const endMs = performance.now() + SAMPLE_MS; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + SAMPLE_MS; performance.now() < endMs;) {
     const beganMs = performance.now();
     const answer = await fetch(`http://${written.address}:8500/v1/kv/k${times.length}`, request);
     if ((await answer.text()).trim() !== 'true') throw new Error(`a write: ${answer.status}`);

@@ -46,7 +46,7 @@ async function importMs([east, west]: Pair): Promise<number> {
 /** Resolves with the time at which the peer shows the status. */
 async function shownAtMs(west: HttpServer, status: string): Promise<number> {
   const url = `http://${west.name.host}:8500/v1/health/service/db?peer=to-a`;
-  for (let index = '0'; ; ) {
+  for (let index = '0'; ;) {
     const answer = await fetch(`${url}&index=${index}`);
     const text = await answer.text();
     if (!answer.ok) throw new Error(text);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseJsonExactly } from '../../src/cli/exact-json.ts';
 
@@ -18,8 +18,8 @@ test('digits inside strings, and floats, are not changed', () => {
   expect(parseJsonExactly('"\\"9999999999999999999"')).toBe('"9999999999999999999');
 });
 
-test('everything else reads as JSON.parse reads it', () => {
-  fc.assert(
+test('everything else reads as JSON.parse reads it', async () => {
+  await fc.assert(
     fc.property(fc.json(), (text) => {
       const read = parseJsonExactly(text);
       const rounded = JSON.stringify(read, (_key, value) =>

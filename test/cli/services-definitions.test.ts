@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { serviceRegistrationInput } from '../../src/agent/local/bodies.ts';
 import type { ServiceDescription } from '../../src/agent/local/described-service.ts';
@@ -87,7 +87,7 @@ it('stores the same for a definition by file, by command and by HTTP', async () 
     ...(one as object),
     Proxy: undefined,
   }));
-  const property = fc.asyncProperty(services, async (service) => {
+  const property = fc.property(services, async (service) => {
     await world.disk.writeFileAtomic('web.conf', Buffer.from(JSON.stringify({ service })));
     const loaded = await loadPlan(request, world, 'host');
     fc.pre(loaded.ok);

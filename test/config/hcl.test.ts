@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HCL_DEPTH_MAX, HclError, parseHcl } from '../../src/base/text/hcl.ts';
 
@@ -40,7 +40,7 @@ describe('HCL', () => {
     expect(() => parseHcl(text)).toThrow(message);
   });
 
-  it('throws only its own error class, for any input', () => {
+  it('throws only its own error class, for any input', async () => {
     const piece = fc.constantFrom(
       'a',
       '=',
@@ -61,7 +61,7 @@ describe('HCL', () => {
       fc.string(),
       fc.array(piece).map((pieces) => pieces.join('')),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         try {
           parseHcl(text);

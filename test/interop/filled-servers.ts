@@ -156,7 +156,7 @@ export class SmallServers {
 
 async function together(step: () => Promise<boolean>): Promise<void> {
   const work = async (): Promise<void> => {
-    for (let goesOn = true; goesOn; ) goesOn = await step();
+    for (let goesOn = true; goesOn;) goesOn = await step();
   };
   await Promise.all(Array.from({ length: TOGETHER }, work));
 }

@@ -1,6 +1,6 @@
 // Regular expressions of users and other members: with the syntax of Go, and always in linear time.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { expect, test } from 'vitest';
 import { expressionViolation } from '../../src/model/envoy/expression.ts';
@@ -86,7 +86,7 @@ test('compiles an anchored row of optional characters as quickly as any other', 
   }
 });
 
-test('gives an anchored expression the groups, size and errors that the library gives it', () => {
+test('gives an anchored expression the groups, size and errors that the library gives it', async () => {
   const piece = fc.constantFrom(
     ...['^', '\\A', '$', 'a', 'b', '(a)', '(b*)', '|', '?', '*', '(', ')', '(?i)', '[^b]'],
     ...['\\', '\\Q', '\\E', '{2}'],
@@ -100,7 +100,7 @@ test('gives an anchored expression the groups, size and errors that the library 
     }
   };
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'A', '^', '\\'), maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(expression, text, (source, subject) => {
       const expected = outcome(() => {
         const compiled = RE2JS.compile(source);
@@ -121,7 +121,7 @@ test('gives an anchored expression the groups, size and errors that the library 
   );
 });
 
-test('never takes an expression for larger than it is', () => {
+test('never takes an expression for larger than it is', async () => {
   const atom = fc.constantFrom(
     ...[
       'a',
@@ -152,7 +152,7 @@ test('never takes an expression for larger than it is', () => {
       .array(fc.tuple(tie('element'), suffix), { maxLength: 4 })
       .map((parts) => parts.map((part) => part.join('')).join('')),
   }));
-  const compiled = fc.sample(expression, { numRuns: 3_000, seed: 1 }).flatMap((source) => {
+  const compiled = (await fc.sample(expression, { numRuns: 3_000, seed: 1 })).flatMap((source) => {
     try {
       return [{ source, least: expandedSize(source), size: RE2JS.compile(source).programSize() }];
     } catch {
@@ -163,7 +163,7 @@ test('never takes an expression for larger than it is', () => {
   expect(compiled.filter(({ least, size }) => least > size)).toEqual([]);
 });
 
-test('never takes an expression for much smaller than it is', () => {
+test('never takes an expression for much smaller than it is', async () => {
   // Pieces in any order, so that each meets the library's parser where nobody expects it.
   const piece = fc.constantFrom(
     ...['a', '!', '-', '^', '|', '*', '?', '[', '[^', ']', '[!-', '[:alpha:]', '\\d', '\\x41'],
@@ -174,7 +174,7 @@ test('never takes an expression for much smaller than it is', () => {
   const expression = fc
     .tuple(pieces, pieces, pieces, pieces, pieces)
     .map(([a, b, c, d, e]) => `${a}(?:${b}(?:${c.repeat(12)})${d})${e}{30}`);
-  const compiled = fc.sample(expression, { numRuns: 6_000, seed: 1 }).flatMap((source) => {
+  const compiled = (await fc.sample(expression, { numRuns: 6_000, seed: 1 })).flatMap((source) => {
     try {
       const size = RE2JS.compile(source).programSize();
       return [{ source, work: estimateCompileWork(source), size }];
@@ -192,7 +192,7 @@ test('rejects a class that is not closed without backtracking', { timeout: 30_00
   expect(patternOrNull(`[${'\\a'.repeat(34)}`)).toBeNull();
 });
 
-test('finds the content of groups, greedy and lazy, like JavaScript', () => {
+test('finds the content of groups, greedy and lazy, like JavaScript', async () => {
   const group = fc.constantFrom(
     '(a*)',
     '(a+?)',
@@ -210,7 +210,7 @@ test('finds the content of groups, greedy and lazy, like JavaScript', () => {
     parts.map((part, at) => part.replace('name', `n${at}`)).join(''),
   );
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '-'), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(expression, text, (made, subject) => {
       const expected = new RegExp(made.replaceAll('(?P<', '(?<')).exec(subject);
       const groups = expected === null ? null : [...expected].map((part) => part ?? '');

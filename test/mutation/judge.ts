@@ -59,7 +59,7 @@ export class Judge {
     const effortMs = Math.max(this.#effortMs, earlier?.effortMs ?? 0);
     const result = { id: mutant.id, version: mutant.version, passed, effortMs };
     const candidates = due(all, earlier, this.#effortMs);
-    for (let spentMs = 0; spentMs < this.#effortMs; ) {
+    for (let spentMs = 0; spentMs < this.#effortMs;) {
       const left = untried(candidates, passed).filter((test) => !this.unreliable.has(test));
       const batch = this.#nextBatch(mutant, left, passed);
       const [first] = batch;

@@ -6,8 +6,13 @@
 
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { type File, startTests, type Task, type VitestRunner } from '@vitest/runner';
-import { getNames, getTasks, getTests } from '@vitest/runner/utils';
+import type {
+  RunnerTestFile as File,
+  RunnerTask as Task,
+  VitestTestRunner as VitestRunner,
+} from 'vitest';
+// Only this entry exports the runner without the server around it.
+import { startTests } from 'vitest/internal/browser';
 import { confineNetwork } from './confinement.ts';
 import {
   type Answer,
@@ -18,6 +23,7 @@ import {
   type Request,
   type Switches,
 } from './protocol.ts';
+import { listTasks, listTests, nameOf } from './tasks.ts';
 
 const [bundle = '', switchCount] = process.argv.slice(2);
 
@@ -115,7 +121,6 @@ async function run(
   return startTests([file], runner as unknown as VitestRunner);
 }
 
-const nameOf = (task: Task): string => getNames(task).slice(1).join(' > ');
 const errorOf = (task: Task): string | undefined => task.result?.errors?.[0]?.message.slice(0, 300);
 
 /** Runs the chosen tests until one fails. */
@@ -127,11 +132,11 @@ async function tryTests(
   let failed = false;
   const files = await run(file, declare, {
     onCollected(collected) {
-      for (const [place, test] of getTests(collected).entries()) {
+      for (const [place, test] of listTests(collected).entries()) {
         if (!places.includes(place)) test.mode = 'skip';
       }
-      for (const task of getTasks(collected)) {
-        if (getTests(task).every(({ mode }) => mode === 'skip')) task.mode = 'skip';
+      for (const task of listTasks(collected)) {
+        if (listTests([task]).every(({ mode }) => mode === 'skip')) task.mode = 'skip';
       }
     },
     onBeforeRunTask(test) {
@@ -144,11 +149,11 @@ async function tryTests(
       failed ||= test.result?.state === 'fail';
     },
   });
-  const culprit = getTasks([...files]).find((task) => errorOf(task) !== undefined);
+  const culprit = listTasks(files).find((task) => errorOf(task) !== undefined);
   if (culprit === undefined) return { kind: 'passed' };
   const message = errorOf(culprit) ?? '';
   if (culprit.type !== 'test') return { kind: 'failed', message };
-  return { kind: 'failed', place: getTests([...files]).indexOf(culprit), message };
+  return { kind: 'failed', place: listTests(files).indexOf(culprit), message };
 }
 
 interface Span {
@@ -178,7 +183,7 @@ async function measure(file: string, declare: () => Promise<void>): Promise<Outc
     task === task.file ? [] : [...(spans.get(parentOf(task)) ?? []), ...around(parentOf(task))];
   const sum = (some: readonly Span[], field: 'cpuMs' | 'idleMs'): number =>
     Math.ceil(some.reduce((total, span) => total + span[field], 0));
-  const tests = getTests([...files]).flatMap((test, place): MeasuredTest[] => {
+  const tests = listTests(files).flatMap((test, place): MeasuredTest[] => {
     if (test.result?.state !== 'pass') return [];
     const own = spans.get(test) ?? [];
     const all = [...own, ...around(test)];
@@ -186,7 +191,7 @@ async function measure(file: string, declare: () => Promise<void>): Promise<Outc
     const numbers = [...new Set(all.flatMap((span) => span.reached))];
     return [{ name: nameOf(test), place, ...times, idleMs: sum(all, 'idleMs'), reached: numbers }];
   });
-  const failures = getTasks([...files])
+  const failures = listTasks(files)
     .filter((task) => errorOf(task) !== undefined)
     .map((task) => `${nameOf(task)}: ${errorOf(task)}`);
   return { kind: 'measured', measurement: { tests, failures, statics: [...statics] } };

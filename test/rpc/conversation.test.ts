@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hopsOf, withHops } from '../../src/rpc/hops.ts';
 import { type RpcOrigin, type ServedMethod, serve } from '../../src/rpc/method.ts';
@@ -243,16 +243,13 @@ describe('a conversation', () => {
 
   it('survives arbitrary bytes', async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }),
-        async (pieces) => {
-          const { near, far } = conversation();
-          for (const piece of pieces) near.write(piece);
-          near.end();
-          await settle();
-          expect(far.ended || far.destroyed).toBe(true);
-        },
-      ),
+      fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), async (pieces) => {
+        const { near, far } = conversation();
+        for (const piece of pieces) near.write(piece);
+        near.end();
+        await settle();
+        expect(far.ended || far.destroyed).toBe(true);
+      }),
       { numRuns: 500 },
     );
   });

@@ -3,6 +3,6 @@
  * commit would pass or fail by chance. `MOBIUS_PROPERTY_SEED=7` tries other values.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env['MOBIUS_PROPERTY_SEED'] || 1) });

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MsgpackReader } from '../../src/wire/msgpack/reader.ts';
 import { decodeOwnFile, encodeOwnFile } from '../../src/wire/own-file.ts';
 
-test('written data can be read; a changed byte is detected at any position', () => {
-  fc.assert(
+test('written data can be read; a changed byte is detected at any position', async () => {
+  await fc.assert(
     fc.property(fc.record({ term: fc.nat(), votedFor: fc.string() }), fc.nat(), (value, place) => {
       const file = encodeOwnFile(value);
       expect(decodeOwnFile(file)).toEqual({ value });

@@ -1,6 +1,6 @@
 /** Goal: a cache counts its bytes rightly, keeps to its limit, and prefers what is in use. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, it } from 'vitest';
 import { Cache, type SharedPart } from '../../src/world/cache.ts';
 import { cacheBytesMax } from '../../src/world/cache-limits.ts';
@@ -20,7 +20,7 @@ it('has a limit that follows the heap, up to a ceiling', () => {
   ]);
 });
 
-it('agrees with a plain map of what it has not reported as removed', () => {
+it('agrees with a plain map of what it has not reported as removed', async () => {
   const parts = [10_000, 100_000, 300_000].map((bytes) => ({ bytes }));
   const step = fc.record({
     does: fc.constantFrom('set', 'set', 'set', 'get', 'grow', 'delete', 'deleteWhere', 'clear'),
@@ -54,7 +54,7 @@ it('agrees with a plain map of what it has not reported as removed', () => {
       expect(all).toBeLessThanOrEqual(LIMIT);
     }
   });
-  fc.assert(holds, { seed: 1, numRuns: 60 });
+  await fc.assert(holds, { seed: 1, numRuns: 60 });
 });
 
 it('keeps an entry that is in use through a flood of others, which it evicts by age', () => {

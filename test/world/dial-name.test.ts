@@ -3,7 +3,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CONNECTIONS_MAX, HttpClient } from '../../src/wire/http/client.ts';
 import { familyOf } from '../../src/world/addresses.ts';
@@ -100,7 +100,7 @@ describe('the attempts for a name', () => {
   it('connect if any address does within half of the time, and leave nothing open', async () => {
     const outcome = fc.constantFrom('connects', 'silent', 'silent', 'ECONNREFUSED', 'ENETUNREACH');
     const address = fc.tuple(fc.constantFrom('10.0.0.', 'fd00::'), outcome, fc.nat(740));
-    const holds = fc.asyncProperty(fc.array(address, { maxLength: 12 }), async (list) => {
+    const holds = fc.property(fc.array(address, { maxLength: 12 }), async (list) => {
       const fates = Object.fromEntries(list.map(([net, ...fate], at) => [net + at, fate]));
       const { result, open, timers } = await race(fates, { timeoutMs: 1_500 });
       const connects = list.some(([, end]) => end === 'connects');

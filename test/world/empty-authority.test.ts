@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AuthorityFiller } from '../../src/world/node/empty-authority.ts';
 import { createNodeWorld } from '../../src/world/node/node-world.ts';
@@ -33,7 +33,7 @@ const conversation = (authority: string): Buffer =>
     frame(HEADERS, 0xc, 5, '\x01\x83\x81'),
   ]);
 
-it('fills in the authority and nothing else, however the bytes are split', () => {
+it('fills in the authority and nothing else, however the bytes are split', async () => {
   const whole = conversation('\x81');
   const cuts = fc.array(fc.nat(whole.length), { maxLength: 30 });
   const isFilled = (places: number[]): void => {
@@ -42,16 +42,16 @@ it('fills in the authority and nothing else, however the bytes are split', () =>
     const parts = ends.map((end, at) => filler.feed(whole.subarray(ends[at - 1] ?? 0, end)));
     expect(Buffer.concat(parts).equals(conversation(FILLED))).toBe(true);
   };
-  fc.assert(fc.property(cuts, isFilled), { seed: 1, numRuns: 200 });
+  await fc.assert(fc.property(cuts, isFilled), { seed: 1, numRuns: 200 });
 });
 
-it('takes any frame of headers, and lengthens it at most by the name', () => {
+it('takes any frame of headers, and lengthens it at most by the name', async () => {
   const passes = (flags: number, block: Uint8Array): void => {
     const given = frame(HEADERS, flags, 1, Buffer.from(block).toString('latin1'));
     const added = new AuthorityFiller(0).feed(given).length - given.length;
     expect([0, FILLED.length - 1]).toContain(added);
   };
-  fc.assert(fc.property(fc.nat(255), fc.uint8Array(), passes), { seed: 1, numRuns: 500 });
+  await fc.assert(fc.property(fc.nat(255), fc.uint8Array(), passes), { seed: 1, numRuns: 500 });
 });
 
 it("Node's server gets the request, and learns when the client is gone", async () => {

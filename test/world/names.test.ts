@@ -1,6 +1,6 @@
 /** Goal: a name that gets no answer delays no other, and a gateway outlasts a silent resolver. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { codeOf, systemError } from '../../src/world/errors.ts';
 import {
@@ -168,7 +168,7 @@ describe('the files of the resolver', () => {
     expect(parseNameSources('')).toEqual(['files', 'dns']);
   });
 
-  it('any text gives only addresses, and a search that has the name itself', () => {
+  it('any text gives only addresses, and a search that has the name itself', async () => {
     const words = ['search', 'domain', 'options', 'ndots:3', '::1', 'a', '.', '#', '\n', '\r\n'];
     const texts = fc.array(fc.oneof(fc.constantFrom(...words), fc.string({ maxLength: 4 })));
     const holds = (parts: string[]): void => {
@@ -176,6 +176,6 @@ describe('the files of the resolver', () => {
       for (const found of parseHosts(text).values()) expect(found.join()).toMatch(/^[\d:.,a-f]+$/);
       expect(searchedNames('db', parseResolvConf(text, { hostname: 'one' }))).toContain('db');
     };
-    fc.assert(fc.property(texts, holds), { seed: 1 });
+    await fc.assert(fc.property(texts, holds), { seed: 1 });
   });
 });

@@ -1,16 +1,16 @@
 /** Sorting in steps gives the same order as V8's own sort. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sortedTexts, type TextOrder } from '../../src/world/sorted-texts.ts';
 import { atOnce } from '../../src/world/turns.ts';
 
 const backwards: TextOrder = (a, b) => (a < b ? 1 : a > b ? -1 : 0);
 
-it('is the same as sorting at once, in any order', () => {
+it('is the same as sorting at once, in any order', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\uffff'), maxLength: 12 });
   const texts = fc.array(text, { minLength: 1_100, maxLength: 3_000, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, fc.constantFrom(undefined, backwards), (some, order) => {
       expect(atOnce(sortedTexts(some, order))).toEqual(some.toSorted(order));
     }),

@@ -107,7 +107,7 @@ export class AuditStream {
   /** After a failure it can be called again, and writes no line twice. */
   async write(): Promise<void> {
     const { destination } = this.#deps;
-    for (let left = this.#lines.length; left > 0; ) {
+    for (let left = this.#lines.length; left > 0;) {
       const count = await destination.append(this.#lines, left);
       for (const line of this.#lines.splice(0, count)) this.#length -= line.length;
       left -= count;

@@ -26,8 +26,7 @@ export interface SparedFile {
  * The result of checking a file. It is `absent` or `damaged` only if there is no usable spare copy.
  */
 export type FileState =
-  | { readonly kind: 'usable'; readonly text: string }
-  | { readonly kind: 'absent' | 'damaged' };
+  { readonly kind: 'usable'; readonly text: string } | { readonly kind: 'absent' | 'damaged' };
 
 /**
  * Reads a file; `undefined` if it does not exist. A file that the disk cannot read counts as empty.

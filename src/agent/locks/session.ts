@@ -74,7 +74,7 @@ class RenewedSession implements Session {
 
   async mayBeOver(signal: AbortSignal): Promise<void> {
     const stop = anySignal(signal, this.#over.signal);
-    for (let leftMs = this.#ttlMs; leftMs > 0 && !stop.aborted; ) {
+    for (let leftMs = this.#ttlMs; leftMs > 0 && !stop.aborted;) {
       await pauseUnless(stop, this.#clock, leftMs);
       leftMs = this.#renewedAt + this.#ttlMs - this.#clock.monotonic();
     }

@@ -7,12 +7,7 @@
 export const RECORDING_FORMAT = 1;
 
 export type Recorded =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Recorded[]
-  | { readonly [key: string]: Recorded };
+  null | boolean | number | string | readonly Recorded[] | { readonly [key: string]: Recorded };
 
 export type RecordedFields = { readonly [key: string]: Recorded };
 

@@ -36,12 +36,7 @@ export interface AgentSelf {
 }
 
 export type DebugValue =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly DebugValue[]
-  | { readonly [key: string]: DebugValue };
+  null | boolean | number | string | readonly DebugValue[] | { readonly [key: string]: DebugValue };
 
 export interface AgentAccess {
   readonly own: RequestDefaults;

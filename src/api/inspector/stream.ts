@@ -14,12 +14,7 @@ export const PROTOCOL_VERSION = '0.7.2';
 export const HIDDEN = '(hidden)';
 
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+  null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 interface Inspection {
   readonly sessionId: string;

@@ -3,8 +3,7 @@
 const DIGITS_AND_PADDING = /^[A-Za-z0-9+/]*={0,2}$/;
 
 export type Base64Outcome =
-  | { readonly ok: true; readonly bytes: Buffer }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly bytes: Buffer } | { readonly ok: false; readonly error: string };
 
 export function decodeGoBase64(text: string): Base64Outcome {
   const bytes = Buffer.from(text, 'base64');

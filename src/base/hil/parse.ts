@@ -4,19 +4,7 @@ import { type Position, type Token, type TokenKind, tokensOf } from './tokens.ts
 import { TemplateError, type Value } from './values.ts';
 
 export type Operator =
-  | '||'
-  | '&&'
-  | '=='
-  | '!='
-  | '<'
-  | '<='
-  | '>'
-  | '>='
-  | '+'
-  | '-'
-  | '*'
-  | '/'
-  | '%';
+  '||' | '&&' | '==' | '!=' | '<' | '<=' | '>' | '>=' | '+' | '-' | '*' | '/' | '%';
 
 export type Tree = { readonly position: Position } & (
   | { readonly kind: 'literal'; readonly value: Value }

@@ -92,7 +92,7 @@ export function reportTraffic(
   const { signal } = stopping;
   const run = async (): Promise<void> => {
     let last = { calls: [] as readonly Calls[], atMs: 0 };
-    for (let pauseMs = REPORT_MS; ; ) {
+    for (let pauseMs = REPORT_MS; ;) {
       await pauseUnless(signal, clock, pauseMs);
       if (signal.aborted) return;
       pauseMs = REPORT_MS;

@@ -68,8 +68,7 @@ export interface TunnelTrust {
 
 /** The reason to refuse a tunnel. `isCopy` also tells the other side that its host is a clone. */
 export type Objection =
-  | string
-  | { readonly reason: string; readonly isCopy: true; readonly gap?: HostGap | undefined };
+  string | { readonly reason: string; readonly isCopy: true; readonly gap?: HostGap | undefined };
 
 export type Greeting = Omit<Extract<TunnelMessage, { type: 'hello' }>, 'type'>;
 

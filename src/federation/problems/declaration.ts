@@ -185,8 +185,7 @@ export interface Declaration<F extends FieldTypes> extends Declared {
  * differs, or another kind takes its place.
  */
 type Heeds<Given> =
-  | 'nothing'
-  | ((fields: Given, decided: Decisions) => Partial<Given> | Replacement | undefined);
+  'nothing' | ((fields: Given, decided: Decisions) => Partial<Given> | Replacement | undefined);
 
 /** Decisions are about nodes, services and places. A kind with such a field must say what it heeds. */
 type Heeding<F> = keyof F & ('node' | 'service' | 'peer' | 'place') extends never

@@ -9,12 +9,7 @@ import { withoutFullStop } from '../problems/words.ts';
 import { conflictText } from './conflict.ts';
 
 export type CopyKind =
-  | 'federation states'
-  | 'config entries'
-  | 'policies'
-  | 'roles'
-  | 'tokens'
-  | 'CA roots';
+  'federation states' | 'config entries' | 'policies' | 'roles' | 'tokens' | 'CA roots';
 
 /**
  * Why nothing is copied until an operator acts: the primary is not the known one, the datacenter

@@ -102,12 +102,7 @@ export type ServiceConnect = TypeOf<typeof ServiceConnect>;
 
 /** `''` is a typical service. */
 export type ServiceKind =
-  | ''
-  | 'connect-proxy'
-  | 'mesh-gateway'
-  | 'terminating-gateway'
-  | 'ingress-gateway'
-  | 'api-gateway';
+  '' | 'connect-proxy' | 'mesh-gateway' | 'terminating-gateway' | 'ingress-gateway' | 'api-gateway';
 
 export const NodeService = storedRecord(
   'NodeService',

@@ -24,7 +24,7 @@ export interface Resolution {
 export function resolve(draft: ChainDraft, wanted: TargetName): Resolution {
   const passed = new Set<string>();
   const row: Leap[] = [];
-  for (let target = wanted; ; ) {
+  for (let target = wanted; ;) {
     const id = targetId(target);
     if (!target.peer) requireSameProtocol(draft, target.service);
     const resolver = draft.entries.resolver(target.service);

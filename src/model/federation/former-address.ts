@@ -15,12 +15,7 @@ import { optional, record } from '../record.ts';
  * - `publishes`: another gateway of the hub still publishes the former address
  */
 export type FollowerState =
-  | 'reaches'
-  | 'stored'
-  | 'unreachable'
-  | 'unconfirmed'
-  | 'invited'
-  | 'publishes';
+  'reaches' | 'stored' | 'unreachable' | 'unconfirmed' | 'invited' | 'publishes';
 
 export const MoveFollower = record('MoveFollower', {
   Name: str,

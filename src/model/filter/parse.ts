@@ -5,14 +5,7 @@
  */
 
 export type MatchOperator =
-  | 'Equal'
-  | 'Not Equal'
-  | 'In'
-  | 'Not In'
-  | 'Is Empty'
-  | 'Is Not Empty'
-  | 'Matches'
-  | 'Not Matches';
+  'Equal' | 'Not Equal' | 'In' | 'Not In' | 'Is Empty' | 'Is Not Empty' | 'Matches' | 'Not Matches';
 
 export type FilterTree =
   | { readonly kind: 'and' | 'or'; readonly terms: readonly FilterTree[] }

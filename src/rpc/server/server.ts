@@ -147,7 +147,7 @@ export class RpcServer {
     const pingAll = () => Promise.allSettled([...this.#sessions].map((session) => session.ping()));
     // A routine ping may have been sent before the go-away.
     await pingAll();
-    for (let calls = -1; calls !== this.#counts.calls; ) {
+    for (let calls = -1; calls !== this.#counts.calls;) {
       calls = this.#counts.calls;
       while (this.#working > 0) await pause(this.#clock, DRAIN_LOOK_MS);
       await pingAll();

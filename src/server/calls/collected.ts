@@ -87,7 +87,7 @@ export class CollectedCalls {
     const untilMs = this.completeUntilMs;
     let fromMs = Math.max(wish.knownUntilMs, series.endMs ?? untilMs - BACK_MS);
     // A longer time is first asked for as a whole, since most of it has no records.
-    for (let busyUntilMs = 0; fromMs < untilMs; ) {
+    for (let busyUntilMs = 0; fromMs < untilMs;) {
       const stepMs = fromMs < busyUntilMs ? HOUR_MS : Math.min(DAY_MS, untilMs - fromMs);
       const question = CallQuestion.of({
         Services: wish.services,

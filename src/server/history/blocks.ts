@@ -254,7 +254,7 @@ export class BlockReader implements Position {
   constructor(block: Buffer) {
     this.#bytes = block;
     let author = BLOCK_HEAD_BYTES;
-    for (let at = BLOCK_HEAD_BYTES; at < block.length; ) {
+    for (let at = BLOCK_HEAD_BYTES; at < block.length;) {
       if ((block[at + 21] as number) & HAS_AUTHOR) author = at;
       this.#starts.push(at);
       this.#authors.push(author);

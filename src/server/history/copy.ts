@@ -190,7 +190,7 @@ class Sieve {
       // The notes of a file that cannot be read are missing too.
       const bytes = await files.read(segment, deps.disks.reading).catch(() => Buffer.alloc(0));
       for (const block of blocksIn(bytes).blocks) {
-        for (const record = new BlockReader(block); record.next(); ) {
+        for (const record = new BlockReader(block); record.next();) {
           if (record.Index === 0) this.#notes.add(keyOfNote(record));
         }
         await this.#pause();
@@ -215,7 +215,7 @@ class Sieve {
     for (const block of blocks) {
       const records = [];
       let author = { place: -1, trailer: new Uint8Array(0) as Uint8Array };
-      for (const record = new BlockReader(block); record.next(); ) {
+      for (const record = new BlockReader(block); record.next();) {
         if (!file.IsOfFormerLog)
           record.redate(listedTime(corrections, record.Index, record.TimeMs));
         if (!isMissing(record)) continue;

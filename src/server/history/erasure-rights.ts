@@ -33,7 +33,7 @@ export async function requireErasable(
     All: true,
     Limit: PAGE_LIMIT,
   });
-  for (let { Before } = query; ; ) {
+  for (let { Before } = query; ;) {
     const { Changes, Next } = await ownPage(history, { ...query, Before }, SEES_ALL, signal);
     const names = Changes.map((one) =>
       one.Kind === 'config' ? entryNamed(one.Name).Name : one.Service,

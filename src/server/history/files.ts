@@ -448,7 +448,7 @@ function nameOf({ lane, number }: Pick<Segment, 'lane' | 'number'>): string {
 
 function extentOf(block: Buffer): Extent {
   const extents: Extent[] = [];
-  for (const record = new BlockReader(block); record.next(); ) {
+  for (const record = new BlockReader(block); record.next();) {
     const { TimeMs, Index, Part } = record;
     const [oldest, indexMin] = [{ TimeMs, Index, Part }, Index || Number.MAX_SAFE_INTEGER];
     extents.push({ oldest, newest: oldest, indexMin, indexMax: Index });

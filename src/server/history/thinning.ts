@@ -54,7 +54,7 @@ export function usageOf(blocks: readonly Buffer[], before = NO_USAGE): Usage {
   const writers = new Map(before.writers);
   for (const block of blocks) {
     let [place, writer] = [-1, 0];
-    for (const record = new BlockReader(block); record.next(); ) {
+    for (const record = new BlockReader(block); record.next();) {
       if (place !== record.authorPlace) [place, writer] = [record.authorPlace, writerOf(record)];
       const bytes = record.valueBytes();
       if (bytes >= LARGE_BYTES) largeBytes += bytes;
@@ -96,7 +96,7 @@ export function withoutValue(version: Version | null): Version | null {
 export function thinned(block: Buffer, crowding: Crowding): Buffer {
   const records = [];
   let author = { place: -1, writer: 0, trailer: new Uint8Array(0) as Uint8Array };
-  for (const record = new BlockReader(block); record.next(); ) {
+  for (const record = new BlockReader(block); record.next();) {
     if (author.place !== record.authorPlace) {
       const trailer = trailerOf(record.author());
       author = { place: record.authorPlace, writer: writerOf(record), trailer };

@@ -67,7 +67,7 @@ async function findGap(
 
 /** Stores the stamp as the known one, and tries again if the record has changed meanwhile. */
 async function storeStamp(deps: PullDeps, name: string, stamp: Stamp): Promise<void> {
-  for (let isStored = false; !isStored; ) {
+  for (let isStored = false; !isStored;) {
     const before = readNeighbour(deps.store.view(), name);
     const { seen } = before;
     // The regular comparison may have stored a later stamp while the page was on its way.

@@ -71,7 +71,7 @@ export function openFarStream(
   });
   const read = async (): Promise<void> => {
     await writes;
-    for (let received = 0; !over.signal.aborted; ) {
+    for (let received = 0; !over.signal.aborted;) {
       const { Bytes } = await ask('read', received);
       if (!Bytes?.length) continue;
       received += Bytes.length;

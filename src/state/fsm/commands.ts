@@ -47,12 +47,7 @@ import * as operations from './operations.ts';
 
 /** The result of a command. */
 export type CommandResult =
-  | null
-  | boolean
-  | number
-  | string
-  | TxnResponse
-  | ManualAddressesResponse;
+  null | boolean | number | string | TxnResponse | ManualAddressesResponse;
 
 /** The state machine's response to one log entry. */
 export type FsmResponse = CommandResult | StoreError | ChunkedResponse;

@@ -31,7 +31,7 @@ export function ednsOf(additionals: readonly DnsRecord[]): Edns | null | 'malfor
   if (found === undefined) return null;
   const { head } = found;
   let subnet: ClientSubnet | null = null;
-  for (let at = 0; at < head.length; ) {
+  for (let at = 0; at < head.length;) {
     if (at + 4 > head.length) return 'malformed';
     const code = uint16(head, at);
     const end = at + 4 + uint16(head, at + 2);

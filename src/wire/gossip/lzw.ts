@@ -139,8 +139,7 @@ const decoderTables = {
 };
 
 export type LzwResult =
-  | { readonly ok: true; readonly output: Buffer }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly output: Buffer } | { readonly ok: false; readonly error: string };
 
 /** Bytes beyond the end code are ignored. Output longer than `outputMax` bytes is refused. */
 export function lzwDecompress(input: Uint8Array, outputMax: number): LzwResult {

@@ -158,8 +158,7 @@ export function encodePacketMessage(message: PacketMessage): Buffer {
 
 /** Result of decoding untrusted bytes: a value, or the reason why they are invalid. */
 export type Read<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 export function refused(error: string): { readonly ok: false; readonly error: string } {
   return { ok: false, error };

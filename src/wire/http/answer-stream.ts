@@ -59,7 +59,7 @@ export class AnswerStream {
     const [, statusText] = /^HTTP\/1\.[01] (\d{3}(?: .*)?)$/.exec(first) ?? [];
     if (statusText === undefined) throw new Error('malformed HTTP response');
     const headers = new Map<string, string>();
-    for (let left = bytesMax; ; ) {
+    for (let left = bytesMax; ;) {
       const line = await this.#line(left);
       if (line === '') break;
       left -= line.length;
@@ -96,7 +96,7 @@ export class AnswerStream {
   }
 
   async *#exactly(bytes: number): AsyncGenerator<Buffer> {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const next = await this.#more();
       const part = next.subarray(0, left);
       this.#putBack(next.subarray(part.length));
@@ -107,7 +107,7 @@ export class AnswerStream {
 
   /** Lines may end in LF alone (RFC 9112, 2.2). */
   async #line(bytesMax: number): Promise<string> {
-    for (let line = ''; ; ) {
+    for (let line = ''; ;) {
       const next = await this.#more();
       const end = next.indexOf('\n');
       line += next.toString('latin1', 0, end < 0 ? next.length : end);

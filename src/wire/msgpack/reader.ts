@@ -35,15 +35,7 @@ const CONTAINER_BYTES = 56;
 const SKIPS_PER_VALUE = 8;
 
 export type MsgpackKind =
-  | 'nil'
-  | 'bool'
-  | 'int'
-  | 'float'
-  | 'raw'
-  | 'array'
-  | 'map'
-  | 'ext'
-  | 'invalid';
+  'nil' | 'bool' | 'int' | 'float' | 'raw' | 'array' | 'map' | 'ext' | 'invalid';
 
 const PLAIN_PROPERTY = { enumerable: true, writable: true, configurable: true } as const;
 

@@ -67,7 +67,7 @@ function sequenceSteps<T>(item: Codec<T>): CodecSteps<Sequence<T> | null> {
       if (reader.tryNil()) return null;
       const length = sliceHeader(reader);
       const from = reader.offset;
-      for (let left = length; left > 0; ) {
+      for (let left = length; left > 0;) {
         for (const end = reader.offset + STEP_BYTES; left > 0 && reader.offset < end; left--) {
           reader.skip();
         }

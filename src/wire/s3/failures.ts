@@ -103,7 +103,7 @@ export class Tries {
 
 /** Repeats `request` after temporary failures. */
 export async function repeating<T>(world: S3World, request: () => Promise<T>): Promise<T> {
-  for (const tries = new Tries(world); ; ) {
+  for (const tries = new Tries(world); ;) {
     try {
       return await request();
     } catch (error) {

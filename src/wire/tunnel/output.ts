@@ -14,7 +14,7 @@ let length = 0;
 export function append(connection: ByteStream, bytes: Uint8Array): void {
   if (owner !== connection) flushOutput();
   buffer ??= new Uint8Array(BUFFER_BYTES);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (length === BUFFER_BYTES) flushOutput();
     const size = Math.min(bytes.length - at, BUFFER_BYTES - length);
     buffer.set(size === bytes.length ? bytes : bytes.subarray(at, at + size), length);

@@ -80,7 +80,7 @@ export class FrameReader {
   }
 
   feed(chunk: Uint8Array): void {
-    for (let at = 0; at < chunk.length && !this.#isStopped; ) {
+    for (let at = 0; at < chunk.length && !this.#isStopped;) {
       if (this.#dataBytes === 0) {
         this.#takeHeadByte(chunk[at++] ?? 0);
         continue;

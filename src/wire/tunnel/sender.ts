@@ -113,7 +113,7 @@ export class FrameSender {
     const isSmall = bytes.length <= SMALL_BYTES && room > -OVERDRAFT_BYTES;
     const mustWait = this.#waiting.size > 0 || this.#isPausing || this.pace.isExploring;
     const size = isSmall ? bytes.length : mustWait ? 0 : Math.min(bytes.length, room);
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const end = Math.min(at + this.pace.slice, size);
       this.#sendData(stream, bytes.subarray(at, end));
       at = end;

@@ -6,12 +6,7 @@ import { fault, type Node, type Operand, type Pipeline, TemplateError } from './
 export type HostInterface = HostAddress;
 
 export type Value =
-  | string
-  | number
-  | boolean
-  | HostInterface
-  | readonly HostInterface[]
-  | readonly string[];
+  string | number | boolean | HostInterface | readonly HostInterface[] | readonly string[];
 
 /** Receives its arguments; the piped value, if any, comes last. */
 export type TemplateFunction = (...values: readonly (Value | undefined)[]) => Value;

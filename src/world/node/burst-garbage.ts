@@ -41,7 +41,7 @@ const THIS_PROCESS: TrimmedProcess = {
 /** Runs as long as the process. It must begin at the start, whose size is the measure of growth. */
 export async function returnBurstGarbage(own = THIS_PROCESS): Promise<never> {
   const startBytes = own.residentBytes();
-  for (let trimmedAtMs = own.workedMs(); ; ) {
+  for (let trimmedAtMs = own.workedMs(); ;) {
     const beforeMs = own.workedMs();
     await own.pause(LOOK_MS);
     const isQuiet = own.workedMs() - beforeMs < BUSY_SHARE_MAX * LOOK_MS;

@@ -68,8 +68,7 @@ export interface DiskJob {
 }
 
 type Answer =
-  | number
-  | { readonly value?: unknown; readonly failure?: { code?: string; message: string } };
+  number | { readonly value?: unknown; readonly failure?: { code?: string; message: string } };
 
 export interface DiskThreadListener {
   idle(): void;

@@ -13,7 +13,7 @@ export function writeFilesWhole(stream: typeof process.stdout): () => Error | un
   if (!stream.isTTY && (status.isFile() || status.isCharacterDevice())) {
     stream._write = (bytes: Uint8Array, _encoding, done) => {
       try {
-        for (let at = 0; at < bytes.length; ) at += writeSync(stream.fd, bytes, at);
+        for (let at = 0; at < bytes.length;) at += writeSync(stream.fd, bytes, at);
       } catch (error) {
         failure ??= systemErrorFrom(error, 'The output is incomplete');
         return done(failure);

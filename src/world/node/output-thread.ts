@@ -150,7 +150,7 @@ function threadMain(next: NextFile<unknown> | undefined): void {
     }
   };
   const write = (bytes: Uint8Array): void => {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       try {
         at += writeSync(descriptor, bytes, at);
       } catch (error) {

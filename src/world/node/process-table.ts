@@ -27,7 +27,7 @@ export function findOffspring(leaders: Iterable<number>): Offspring {
   const own = all.find(({ id }) => id === process.pid)?.session;
   const others = all.filter(({ session, group }) => session !== own && session > 1 && group > 1);
   const found = new Map<number, ListedProcess>();
-  for (let before = -1; before < found.size; ) {
+  for (let before = -1; before < found.size;) {
     before = found.size;
     for (const one of others) {
       if (!sessions.has(one.session) && !found.has(one.parent)) continue;

@@ -109,7 +109,7 @@ export class ServerSessions {
 
 /** Whether a server of this program has granted the session. */
 function isOwn(session: Buffer): boolean {
-  for (let at = firstFieldOf(session); at < session.length; ) {
+  for (let at = firstFieldOf(session); at < session.length;) {
     const { start, end } = contentAt(session, at);
     if (session[at] === LIFETIME_TAG) return session.subarray(start, end).equals(OWN_LIFETIME);
     at = end;

@@ -1,6 +1,6 @@
 /** Goal: messages cross between two buses unchanged, and whatever cannot cross is refused. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createBus } from '../../../actors/bus.ts';
 import { Bridge } from '../../../actors/processes/bridge.ts';
@@ -14,13 +14,13 @@ import { settle } from '../../support/world/stream-pair.ts';
 
 const crossed = (value: unknown): unknown => decodeData(encodeData(value));
 
-test('any data is the same after the crossing', () => {
+test('any data is the same after the crossing', async () => {
   const values = [fc.string(), fc.integer(), fc.boolean(), fc.constantFrom(null, undefined, 0.5)];
   const data = fc.anything({
     values: [...values, fc.bigInt(), fc.uint8Array()],
     ...{ withMap: true, withSet: true },
   });
-  fc.assert(fc.property(data, (value) => void expect(crossed(value)).toEqual(value)));
+  await fc.assert(fc.property(data, (value) => void expect(crossed(value)).toEqual(value)));
 });
 
 test('secrets stay concealed, errors keep their fields, and live objects are refused', () => {

@@ -1,7 +1,7 @@
 /** Frames that are written in parts, compared with the format written as plainly as possible. */
 
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeFrame, type FramePlace } from '../../../actors/raft/log-frame.ts';
 import { encode } from '../../../src/wire/msgpack/schema.ts';
@@ -36,8 +36,8 @@ const data = fc
     return bytes;
   });
 
-it('has the bytes of the format at every offset, and does not copy large entries', () => {
-  fc.assert(
+it('has the bytes of the format at every offset, and does not copy large entries', async () => {
+  await fc.assert(
     fc.property(fc.array(data, { minLength: 1, maxLength: 4 }), fc.nat(2_000), (all, offset) => {
       const entries = all.map((Data, at) => LogEntry.of({ Index: at + 1, Term: 1, Data }));
       const place = { offset, number: 3, salt: 77 };

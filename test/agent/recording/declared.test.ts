@@ -1,6 +1,6 @@
 // Goal: only declared fields are recorded, and their texts carry no secret and no quoted input.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { declarationOf, declaredFields } from '../../../src/agent/recording/declared.ts';
 import { entriesIn } from '../../../src/agent/recording/format.ts';
@@ -64,7 +64,7 @@ test('a text keeps its names, addresses and paths', () => {
   }
 });
 
-test('a text loses tokens, keys and what it quotes, wherever they stand', () => {
+test('a text loses tokens, keys and what it quotes, wherever they stand', async () => {
   const keyBytes = fc
     .uint8Array({ minLength: 32, maxLength: 32 })
     .map((bytes) => Buffer.from(bytes));
@@ -74,12 +74,12 @@ test('a text loses tokens, keys and what it quotes, wherever they stand', () => 
     keyBytes.map((bytes) => `1${bytes.toString('hex')}`),
   );
   const padding = fc.nat(2100).map((length) => 'a b '.repeat(600).slice(0, length));
-  fc.assert(
+  await fc.assert(
     fc.property(secret, padding, (text, before) => {
       expect(scrubbed(`${before} ${text} failed`)).not.toContain(text.slice(0, 12));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (before, after) => {
       expect(scrubbed(`cannot use ${JSON.stringify(`${before}hunter${after}`)}`)).not.toContain(
         'hunter',
@@ -116,10 +116,10 @@ test("a log line loses its undeclared fields, and the output of a user's program
   expect(live).not.toContain('stored');
 });
 
-test('lines that are no entries are counted, whatever they hold', () => {
+test('lines that are no entries are counted, whatever they hold', async () => {
   const kind = fc.constantFrom('begin', 'state', 'log', 'toString', 'gap');
   const odd = fc.record({ at: fc.jsonValue(), kind, actors: fc.jsonValue(), id: fc.jsonValue() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(odd, fc.jsonValue()), (value) => {
       const text = `${JSON.stringify(value)}\r\n{"at":1,"kind":"stop"}\r\n{"at":2,"ki`;
       expect(entriesIn(text)).toEqual({ entries: [{ at: 1, kind: 'stop' }], unreadable: 2 });

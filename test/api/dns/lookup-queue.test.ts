@@ -1,6 +1,6 @@
 // However fast questions arrive, few lookups run, and no answer is older than its question.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   LookupQueue,
@@ -14,7 +14,7 @@ import { ManualClock } from '../../support/world/manual-clock.ts';
 it('answers each question soon, by a lookup that began after it', async () => {
   const LOOKUP_MS = 50;
   const arrival = fc.record({ question: fc.constantFrom('A', 'SRV'), gapMs: fc.nat(8) });
-  const property = fc.asyncProperty(fc.array(arrival, { minLength: 40 }), async (arrivals) => {
+  const property = fc.property(fc.array(arrival, { minLength: 40 }), async (arrivals) => {
     const clock = new ManualClock();
     const queue = new LookupQueue<{ question: string; beganMs: number }>(clock);
     let running = 0;

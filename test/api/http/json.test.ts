@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { goDurationText, parseGoDuration } from '../../../src/base/go/duration.ts';
 import { Indenter } from '../../../src/base/json/indent.ts';
@@ -76,8 +76,8 @@ describe('JSON output', () => {
     );
   });
 
-  it('prints any JSON value so that it is parsed to the same value, indented or not', () => {
-    fc.assert(
+  it('prints any JSON value so that it is parsed to the same value, indented or not', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), (value) => {
         const text = write.any.text(value as never);
         expect(JSON.parse(text)).toEqual(JSON.parse(JSON.stringify(value)));
@@ -182,8 +182,8 @@ describe('JSON input', () => {
     );
   });
 
-  it('throws only its own error class, for any text', () => {
-    fc.assert(
+  it('throws only its own error class, for any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'{}[]",:0-9.eE+tfn\\u \n') }), (text) => {
         try {
           parseJson(text);

@@ -3,7 +3,7 @@
  * each token; and callers that wake together are answered together.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../../src/acl/authorizer.ts';
 import { parseRules } from '../../../src/acl/parse.ts';
@@ -188,7 +188,7 @@ describe('cached responses', () => {
     'equal those that would be computed now (%s)',
     async (access) => {
       await fc.assert(
-        fc.asyncProperty(fc.array(turn, { minLength: 5, maxLength: 25 }), async (turns) => {
+        fc.property(fc.array(turn, { minLength: 5, maxLength: 25 }), async (turns) => {
           const harness = new StoreHarness();
           const keeping = callerOf(harness.store, access);
           for (const n of ['n1', 'n2']) harness.node(n);

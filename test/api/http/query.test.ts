@@ -1,10 +1,10 @@
 // Escapes in the query of a URL.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { percentBytes, percentDecode } from '../../../src/api/http/query.ts';
 
-it('decodes escapes to the text of their bytes, and refuses the same malformed ones', () => {
+it('decodes escapes to the text of their bytes, and refuses the same malformed ones', async () => {
   const piece = fc.constantFrom(
     '%',
     '%2',
@@ -22,5 +22,5 @@ it('decodes escapes to the text of their bytes, and refuses the same malformed o
     const text = pieces.join('');
     expect(percentDecode(text)).toBe(percentBytes(text)?.toString('utf8') ?? null);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { PACKED_RESPONSES_MAX } from '../../../src/api/http/exchange.ts';
 import { type HttpListener, listenHttp } from '../../../src/api/http/listen.ts';
@@ -18,7 +18,7 @@ import { WorkingClock } from '../../support/world/working-clock.ts';
 
 const LIMIT = 2 * 1024 * 1024;
 
-it('never holds more than its limit, counts exactly, and never refuses a small request', () => {
+it('never holds more than its limit, counts exactly, and never refuses a small request', async () => {
   const amounts = fc.oneof(fc.nat(65_535), fc.nat(2 * LIMIT));
   const property = fc.property(
     fc.array(fc.tuple(fc.nat(20), amounts), { size: 'medium' }),
@@ -35,7 +35,7 @@ it('never holds more than its limit, counts exactly, and never refuses a small r
       }
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 let waiting = 0;

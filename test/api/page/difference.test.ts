@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { base64Of, bytesOf, sizeOf, textOf } from '../../../src/api/page/app/editor/bytes.ts';
 import { differenceOf, merged } from '../../../src/base/text/difference.ts';
@@ -18,7 +18,7 @@ function commonLength(a: readonly string[], b: readonly string[]): number {
   return row.at(-1) ?? 0;
 }
 
-it('a difference leads from the old text to the new one, with the fewest changed lines', () => {
+it('a difference leads from the old text to the new one, with the fewest changed lines', async () => {
   const property = fc.property(lines, lines, (before, after) => {
     const rows = differenceOf(before.join('\n'), after.join('\n'));
     const old = [...before];
@@ -32,7 +32,7 @@ it('a difference leads from the old text to the new one, with the fewest changed
     const removed = rows.filter(({ kind }) => kind === 'removed');
     expect(removed.length).toBe(before.length - commonLength(before, after));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 it('two long texts with nothing in common are one replacement', () => {
@@ -40,13 +40,13 @@ it('two long texts with nothing in common are one replacement', () => {
   expect(differenceOf(text('a'), text('b'))).toHaveLength(40_000);
 });
 
-it('a merge with no change, or with the same change, is that change', () => {
+it('a merge with no change, or with the same change, is that change', async () => {
   const text = lines.map((all) => all.join('\n'));
   const property = fc.property(text, text, (base, mine) => {
     const merges = [merged(base, mine, base), merged(base, base, mine), merged(base, mine, mine)];
     expect(merges).toEqual([mine, mine, mine]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 it.each([
@@ -60,7 +60,7 @@ it.each([
   expect(merged(text(base), text(mine), text(theirs))).toBe(both && text(both));
 });
 
-it('a value is text only if that text gives the same bytes again', () => {
+it('a value is text only if that text gives the same bytes again', async () => {
   const texts = fc.string({ unit: 'grapheme' }).map((text) => Buffer.from(`\ufeff${text}\r\n`));
   const property = fc.property(fc.oneof(fc.uint8Array({ maxLength: 4 }), texts), (bytes) => {
     const value = base64Of(bytes);
@@ -68,6 +68,6 @@ it('a value is text only if that text gives the same bytes again', () => {
     expect(sizeOf(value)).toBe(bytes.length);
     expect(base64Of(textOf(value) ?? bytes)).toBe(value);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   expect(textOf(base64Of('\ufeffä\r\n'))).toBe('\ufeffä\r\n');
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { copyStates } from '../../../src/api/page/app/editor/replication.ts';
 import {
@@ -23,7 +23,7 @@ it('the page has an example of each kind that can be written', () => {
   expect(Object.keys(KINDS).sort()).toEqual([...CONFIG_ENTRY_KINDS, MESH].sort());
 });
 
-it('an entry that is shown as HCL is read as the same entry', () => {
+it('an entry that is shown as HCL is read as the same entry', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'a"\\{}$\n\t\b\u0001*#é😀 ') });
   const scalar = fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(33.33));
   const block = fc.dictionary(text, fc.oneof(scalar, fc.array(text)), { maxKeys: 3 });
@@ -31,7 +31,7 @@ it('an entry that is shown as HCL is read as the same entry', () => {
   const property = fc.property(entry, (fields) => {
     expect(parseHcl(entryText(fields, 'hcl'))).toEqual(fields);
   });
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
 it('settings leave out indexes and unset blocks, but keep an empty subset', () => {

@@ -1,11 +1,11 @@
 /** Compact JSON is indented as Go does it, down to a depth. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Indenter, indentedLength } from '../../../src/base/json/indent.ts';
 
-it('indents as JSON.stringify does, within the length that it has announced', () => {
-  fc.assert(
+it('indents as JSON.stringify does, within the length that it has announced', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 6 }), (value) => {
       const compact = JSON.stringify(value);
       const indented = new Indenter().indent(compact);

@@ -1,6 +1,6 @@
 /** Goal: a shell that reads a printed command gives the program the arguments that it was built of. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { apart, blank, commandLine, inSentence, mobius } from '../../../src/base/shell/command.ts';
 import { advice, receivedRemedy, sentRemedy } from '../../../src/base/shell/remedy.ts';
@@ -14,7 +14,7 @@ const FLAGS = [
   { name: 'dc', kind: 'string', help: '' },
 ] as const;
 
-const cases = fc.sample(
+const cases = await fc.sample(
   fc.tuple(...Array.from({ length: 4 }, () => fc.constantFrom(...HOSTILE_NAMES))),
   {
     seed: 1,

@@ -53,7 +53,7 @@ export async function watchTurns(server: HttpServer): Promise<() => Promise<numb
 
 /** Resolves when `count` stand-ins are in the catalog. The whole list is read only near the end. */
 export async function allRegistered(server: HttpServer, count: number): Promise<void> {
-  for (const endMs = performance.now() + REGISTER_LIMIT_MS; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + REGISTER_LIMIT_MS; performance.now() < endMs;) {
     await pause(250);
     if ((await server.standing()).commitIndex < count) continue;
     const nodes: readonly { Node: string }[] = JSON.parse(

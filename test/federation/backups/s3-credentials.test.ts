@@ -3,7 +3,7 @@
  * Every service is a stand-in on the loopback address of a simulated host.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { containerUrl, metadataUrl } from '../../../src/federation/backups/s3-credentials.ts';
 import { readSections } from '../../../src/wire/s3/profiles.ts';
@@ -35,13 +35,13 @@ describe('shared files', () => {
     expect(signer(seen[0])?.[0]).toBe('RIGHT');
   });
 
-  it('keeps every value with its section, whatever surrounds it', () => {
+  it('keeps every value with its section, whatever surrounds it', async () => {
     const space = fc.constantFrom('', ' ', '\t');
     const comment = fc.constantFrom('', ' # [x] y=z', '\t;');
     const value = fc.stringMatching(/^[\w/+=#;:%-]{1,12}$/);
     const section = fc.tuple(space, comment, fc.constantFrom('=', ':'), value);
     const ending = fc.constantFrom('\n', '\r\n', '\n\n');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(section), ending, (sections, end) => {
         const lines = sections.flatMap(([gap, note, separator, text], at) => [
           `${gap}[${gap}p${at}]${note}`,

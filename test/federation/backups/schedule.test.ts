@@ -1,6 +1,6 @@
 /** Goal: when backups are made, what they are called, and which ones stay. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { backupName, factsOf } from '../../../src/federation/backups/names.ts';
@@ -10,7 +10,7 @@ import { nextBackup, SETTLING_MS } from '../../../src/federation/backups/schedul
 const NOW = Date.parse('2027-03-01T12:00:30Z');
 
 describe('the name of a backup', () => {
-  it('gives back its facts', () => {
+  it('gives back its facts', async () => {
     const facts = fc.record({
       datacenter: fc.stringMatching(/^[a-z0-9_-]{1,40}$/),
       atMs: fc.nat(4e9 / 2).map((seconds) => seconds * 1000),
@@ -19,7 +19,7 @@ describe('the name of a backup', () => {
     const returns = fc.property(facts, (one) => {
       expect(factsOf(`${backupName(one)}.age`)).toEqual(one);
     });
-    fc.assert(returns, { seed: 1 });
+    await fc.assert(returns, { seed: 1 });
   });
 
   it.each([

@@ -1,6 +1,6 @@
 import { createServer, type Socket } from 'node:net';
 import tls from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   ClientHelloReader,
@@ -74,8 +74,8 @@ describe('ClientHello', () => {
     expect(read([bare])).toEqual({ state: 'complete', hello: { serverName: null, alpn: [] } });
   });
 
-  it('gives the same result for every split into chunks and records', () => {
-    fc.assert(
+  it('gives the same result for every split into chunks and records', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat()), fc.array(fc.integer({ min: 1, max: 400 })), (at, sizes) => {
         const bytes = refragmented(modern, sizes);
         const reader = new ClientHelloReader();
@@ -128,14 +128,14 @@ describe('ClientHello', () => {
     }
   });
 
-  it('never throws, whatever the bytes', () => {
+  it('never throws, whatever the bytes', async () => {
     const spoiled = fc.tuple(fc.nat(), fc.uint8Array({ maxLength: 8 })).map(([at, bytes]) => {
       const copy = Buffer.from(modern);
       copy.set(bytes.subarray(0, copy.length - (at % copy.length)), at % copy.length);
       return copy;
     });
     const shortened = fc.nat().map((length) => modern.subarray(0, length % modern.length));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array(), spoiled, shortened), (bytes) => {
         expect(['incomplete', 'complete', 'refused']).toContain(read([bytes]).state);
       }),

@@ -1,6 +1,6 @@
 /** Goal: the PROXY protocol is taken from listed senders, and named wherever it is the obstacle. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { faultOfDial } from '../../../src/federation/diagnosis/fault.ts';
 import { traced } from '../../../src/federation/diagnosis/trace.ts';
@@ -56,17 +56,17 @@ describe('the parser', () => {
     })),
   );
 
-  it('waits for the last byte of a header, and takes none after it', () => {
+  it('waits for the last byte of a header, and takes none after it', async () => {
     const holds = fc.property(header, fields, ({ bytes, source }, rest) => {
       const early = Array.from(bytes, (_, end) => readProxyHeader(bytes.subarray(0, end)).state);
       expect(new Set(early)).toEqual(new Set(['incomplete']));
       const outcome = readProxyHeader(Buffer.concat([bytes, rest]));
       expect(outcome).toEqual({ state: 'complete', length: bytes.length, source });
     });
-    fc.assert(holds, { seed: 1, numRuns: 300 });
+    await fc.assert(holds, { seed: 1, numRuns: 300 });
   });
 
-  it('keeps its first decision about a damaged header', () => {
+  it('keeps its first decision about a damaged header', async () => {
     const holds = fc.property(header, fc.nat(), fc.nat(255), ({ bytes }, at, byte) => {
       const damaged = Buffer.concat([bytes, zeros(120)]);
       damaged[at % bytes.length] = byte;
@@ -75,7 +75,7 @@ describe('the parser', () => {
         .map((outcome) => JSON.stringify(outcome));
       expect(new Set(decisions).size).toBeLessThan(2);
     });
-    fc.assert(holds, { seed: 1, numRuns: 300 });
+    await fc.assert(holds, { seed: 1, numRuns: 300 });
   });
 
   it.each([

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   type Invitation,
@@ -25,7 +25,7 @@ it('is one word that needs no quotes, and survives wrapped lines', () => {
   expect(readInvitation(`\ufeff ${TEXT.replace(/.{70}/g, '$&\r\n')}\r\n`)).toEqual(INVITATION);
 });
 
-it('is refused with any one character changed, or cut anywhere', () => {
+it('is refused with any one character changed, or cut anywhere', async () => {
   const letter = fc.constantFrom(...'ABCabc019-_=+/.');
   const property = fc.property(place, letter, (at, other) => {
     fc.pre(other !== TEXT[at]);
@@ -33,7 +33,7 @@ it('is refused with any one character changed, or cut anywhere', () => {
     expect(() => readInvitation(TEXT.slice(0, at) + other + TEXT.slice(at + 1))).toThrow(reason);
     expect(() => readInvitation(TEXT.slice(0, at))).toThrow(reason);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 it('names a later version, and other text', () => {

@@ -1,7 +1,7 @@
 /** Goal: the scrape of a federation stays within its limits and valid, whatever a datacenter sends. */
 
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { packed, scrapeText, seriesMaxAmong } from '../../../src/federation/metrics/scrape.ts';
 import { gauge, healthGroups, withinLimit } from '../../../src/federation/metrics/series.ts';
@@ -20,10 +20,10 @@ function linesOf(Series: readonly Series[], more: Partial<ScrapedDatacenter> = {
   return lines.filter((line) => line !== '' && !line.startsWith('#'));
 }
 
-it('any name of a service gives one valid line', () => {
+it('any name of a service gives one valid line', async () => {
   const LINE = /^consul_service_instances\{dc="shop",service="(?:[^"\\\n]|\\["\\n])*"\} 1$/;
   const name = fc.string({ unit: fc.constantFrom('"', '\\', '\n', '\t', '\u0001', 'n', 'é', '}') });
-  fc.assert(
+  await fc.assert(
     fc.property(name, (service) => {
       const lines = linesOf([gauge('service.instances', 1, { service })]);
       expect(lines).toHaveLength(4);

@@ -1,6 +1,6 @@
 /** Goal: datacenters end with the same facts in whichever order they hear of them. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { digestOf } from '../../../src/federation/members/digest.ts';
 import {
@@ -24,12 +24,12 @@ const facts: fc.Arbitrary<SharedSecrets> = fc.record({
 const all = (offers: readonly SharedSecrets[]): SharedSecrets =>
   offers.reduce(merged, NO_SHARED_SECRETS);
 
-test('order and repetition do not matter, also after a trip through JSON', () => {
+test('order and repetition do not matter, also after a trip through JSON', async () => {
   const property = fc.property(facts, facts, facts, (a, b, c) => {
     const sent = JSON.parse(JSON.stringify(all([c, b])));
     expect(JSON.stringify(all([sent, a, b, sent]))).toBe(JSON.stringify(all([a, b, c])));
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test('no fact goes back, and one of another shape is refused', () => {

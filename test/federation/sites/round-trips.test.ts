@@ -1,6 +1,6 @@
 // Goal: the notes of a line say what a plain list of all looks would say, within a fixed size.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DAY_MS, SECOND_MS } from '../../../src/base/time.ts';
 import type { SiteLink } from '../../../src/federation/sites/link.ts';
@@ -38,13 +38,13 @@ function look(
   });
 }
 
-it('keeps the worst of each period for a week, whichever of two servers has looked', () => {
+it('keeps the worst of each period for a week, whichever of two servers has looked', async () => {
   const step = fc.record({
     afterMs: fc.constantFrom(LOOK_MS, PERIOD_MS, 3 * DAY_MS, 8 * DAY_MS),
     ms: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 60_000 })),
     server: fc.constantFrom(0, 1),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const views: RoundTripsView[] = [new Map(), new Map()];
       const looks = new Map<number, number[]>();

@@ -1,6 +1,6 @@
 /** Goal: a ledger that bundles entries reads like one that stores each by itself, and needs few rows. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
 import {
@@ -41,7 +41,7 @@ const anyWrite = fc
   .map((choices) => entriesOf(...choices));
 
 test('writes of any size and order give what single entries give', async () => {
-  const property = fc.asyncProperty(fc.array(anyWrite, { maxLength: 6 }), async (writes) => {
+  const property = fc.property(fc.array(anyWrite, { maxLength: 6 }), async (writes) => {
     const [bundled, single] = [createLedger(), createLedger()];
     for (const entries of writes) {
       const later: Withdrawal[] = [];

@@ -29,7 +29,7 @@ export async function minimise(
       return true;
     }
   };
-  for (let size = best.input.length >> 1; size >= 1 && tries < TRIES_MAX; ) {
+  for (let size = best.input.length >> 1; size >= 1 && tries < TRIES_MAX;) {
     if (!(await removePieces(best.input, size, fails))) size >>= 1;
   }
   return best;

@@ -41,7 +41,7 @@ function withChecksums(input: Buffer, mode: number): Buffer {
   const bytes = Buffer.from(input);
   if (bytes.length < FRAME_HEADER_BYTES) return bytes;
   const payload = bytes.subarray(FRAME_HEADER_BYTES);
-  for (let at = 0; mode === MODE.records && at + 9 <= payload.length; ) {
+  for (let at = 0; mode === MODE.records && at + 9 <= payload.length;) {
     const length = payload.readUInt32BE(at);
     const body = payload.subarray(at + 9, at + 9 + length);
     payload.writeUInt32BE(crc32(body), at + 4);

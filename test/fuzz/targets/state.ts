@@ -30,7 +30,7 @@ function withLength(command: Uint8Array): Buffer {
 /** Commands, each after its length. */
 function commandsOf(input: Buffer): readonly Buffer[] {
   const commands: Buffer[] = [];
-  for (let at = 0; at + LENGTH_BYTES <= input.length; ) {
+  for (let at = 0; at + LENGTH_BYTES <= input.length;) {
     const end = at + LENGTH_BYTES + input.readUInt16BE(at);
     commands.push(input.subarray(at + LENGTH_BYTES, end));
     at = end;
@@ -97,7 +97,7 @@ const MODE = { raw: 0, packed: 1, checked: 2 } as const;
 function withChecksums(tar: Buffer): Buffer {
   const fixed = Buffer.from(tar);
   const sums: string[] = [];
-  for (let at = 0; at + BLOCK_BYTES <= fixed.length; ) {
+  for (let at = 0; at + BLOCK_BYTES <= fixed.length;) {
     const header = fixed.subarray(at, at + BLOCK_BYTES);
     const name = header.toString('latin1', 0, 100).replace(/\0.*$/s, '');
     const size = Number.parseInt(header.toString('latin1', 124, 135), 8);

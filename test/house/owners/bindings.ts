@@ -1,6 +1,6 @@
 /** Finds what belongs into a chart and was left in its binding: guards, and the state of a duty. */
 
-import * as ts from 'typescript/unstable/ast';
+import * as ts from 'typescript/ast';
 import { type Code, enclosing, isFunction, nameOf, nodesIn, OUTSIDE, unitOf } from './code.ts';
 import { Writes } from './writes.ts';
 

@@ -6,8 +6,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import * as ts from 'typescript/unstable/ast';
-import { API, type Checker, type Symbol as Name, SymbolFlags } from 'typescript/unstable/sync';
+import * as ts from 'typescript/ast';
+import { API, type Checker, type Symbol as Name, SymbolFlags } from 'typescript/sync';
 
 /** Clock, network, disk, log and metrics are there to be used by all, and no rule looks into them. */
 export const OUTSIDE = 'src/world/';
@@ -44,7 +44,7 @@ export class Code {
     writeFileSync(config, JSON.stringify({ compilerOptions: OPTIONS, include }));
     const api = new API({ cwd: root });
     try {
-      const [project] = api.updateSnapshot({ openProject: config }).getProjects();
+      const [project] = api.createSnapshot({ openProjects: [config] }).getProjects();
       if (project === undefined) throw new Error(`TypeScript has not loaded ${root}`);
       const files = project.program
         .getSourceFileNames()

@@ -7,7 +7,7 @@
  * handed in are not followed; the file that has made that function counts as the writer instead.
  */
 
-import * as ts from 'typescript/unstable/ast';
+import * as ts from 'typescript/ast';
 import {
   type Code,
   enclosing,

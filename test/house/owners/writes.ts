@@ -3,7 +3,7 @@
  * collection, or the use of a method that makes such a change in its own object.
  */
 
-import * as ts from 'typescript/unstable/ast';
+import * as ts from 'typescript/ast';
 import { type Code, enclosing, isFunction, nameOf, nodesIn, OUTSIDE, unitOf } from './code.ts';
 
 const CHANGES_COLLECTION = /^(add|clear|delete|pop|push|set|shift|splice|unshift)$/;

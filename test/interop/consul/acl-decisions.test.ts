@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PolicyAuthorizer } from '../../../src/acl/authorizer.ts';
 import { POLICY_TEMPLATES } from '../../../src/acl/templates.ts';
@@ -193,9 +193,9 @@ afterAll(async () => {
 describe.skipIf(reference.missing)(reference.title, () => {
   it(`gives ${TOKENS} random tokens exactly the same rights as our code`, async () => {
     let asked = 0;
-    for (const [number, options] of fc
-      .sample(tokenOptions, { numRuns: TOKENS, seed: SEED })
-      .entries()) {
+    for (const [number, options] of (
+      await fc.sample(tokenOptions, { numRuns: TOKENS, seed: SEED })
+    ).entries()) {
       const marks = [`${number}t`, `${number}r`] as const;
       const policies = [...(await written(options.own, marks[0]))];
       const own = { Policies: linksTo(policies), ...identitiesOf(options.own, marks[0]) };

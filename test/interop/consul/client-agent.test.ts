@@ -70,7 +70,7 @@ describe.skipIf(CONSUL === null).each(VARIANTS)('$title', (variant) => {
     storageTests(() => datacenter);
   });
 
-  describe.sequential('one after the other', () => {
+  describe('one after the other', { concurrent: false }, () => {
     operationTests(() => datacenter);
 
     test('the log of a real Consul has no unexpected errors', () => {

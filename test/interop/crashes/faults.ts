@@ -219,7 +219,7 @@ export function faultsOf(
     ...(disks === 'may run full' ? FULL_DISKS : []),
   ];
   const faults: Fault[] = [];
-  for (let left = kills; left > 0; ) {
+  for (let left = kills; left > 0;) {
     for (const fault of shuffled(random, deck)) {
       if (fault.kills > left) continue;
       faults.push(fault);

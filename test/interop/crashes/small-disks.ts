@@ -70,7 +70,7 @@ export class SmallDisks implements Room, Disks {
 
 /** Writes until the disk is full; returns the length of the file. */
 function fill(file: number): number {
-  for (let bytes = BALLAST_WRITE_BYTES; bytes >= 1; ) {
+  for (let bytes = BALLAST_WRITE_BYTES; bytes >= 1;) {
     try {
       writeSync(file, new Uint8Array(bytes));
     } catch (error) {

@@ -5,12 +5,7 @@ import { killProgram, type Program, temporaryFolder, until } from '../program.ts
 import { LONE_SERVER, realAgent } from '../real-agent.ts';
 
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+  null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 export type Entry = Readonly<Record<string, Json>>;
 
 export const READY_MS = 60_000;

@@ -24,10 +24,7 @@ export interface Caller {
 }
 
 export type CallerName =
-  | 'no certificate'
-  | 'an expelled certificate'
-  | 'a client agent'
-  | 'a server';
+  'no certificate' | 'an expelled certificate' | 'a client agent' | 'a server';
 
 export class Target {
   readonly address: string;
@@ -51,7 +48,7 @@ export class Target {
     // It is awaited below, after the loop.
     done.catch(() => {});
     let longest = 0;
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const wasDone = isDone;
       const before = this.#times();
       await this.#askLeader();

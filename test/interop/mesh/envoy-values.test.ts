@@ -38,7 +38,7 @@ const WRITERS = 32;
 /** The entry is checked, but not stored, so that no watch is woken. */
 const TRIAL = 'config?cas=1';
 
-const values = oddValues(SEED);
+const values = await oddValues(SEED);
 const folder = temporaryFolder();
 const running: Program[] = [];
 const legacy = createServer((_, answer) => answer.end());

@@ -133,7 +133,7 @@ test('a reader that stalls holds the service back', async () => {
   child.stdout.pause();
   // Time is the subject: the service must stay blocked for a whole pause.
   const isStalled = async (before = sent) => pause(2_000).then(() => sent === before);
-  await expect.poll(isStalled).toBe(true);
+  await expect.poll(() => isStalled()).toBe(true);
   expect(sent).toBeLessThan(100 * MEGABYTE);
   child.stdout.destroy();
   expect(await ended).toMatchObject({ code: 1, err: expect.stringContaining('output has failed') });

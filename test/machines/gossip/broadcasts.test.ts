@@ -1,6 +1,6 @@
 // The queue sends what a sorted list would send, without reading all of it.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Broadcast } from '../../../machines/gossip/broadcast-tree.ts';
 import { enqueue, NO_BROADCASTS, prune, take } from '../../../machines/gossip/broadcasts.ts';
@@ -17,7 +17,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kept: fc.nat(60) }) },
 );
 
-test('equals a sorted list', () => {
+test('equals a sorted list', async () => {
   const property = fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
     let queue = NO_BROADCASTS;
     let list: Broadcast[] = [];
@@ -57,7 +57,7 @@ test('equals a sorted list', () => {
       expect([queue.length, change.ended]).toEqual([list.length, over.map(({ wait }) => wait)]);
     }
   });
-  fc.assert(property, { numRuns: 30, seed: 1 });
+  await fc.assert(property, { numRuns: 30, seed: 1 });
 });
 
 test('a packet costs little more from a queue of ten times the length', () => {

@@ -1,7 +1,7 @@
 // For any input from members and users, a member continues to run, and sends nothing that would
 // crash a real member (gossip.md 1.6, 1.11, 3.7, 3.10).
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PoolEvent } from '../../../machines/gossip/step.ts';
 import { KEY_QUERY } from '../../../src/wire/gossip/crashing-queries.ts';
@@ -220,9 +220,9 @@ function received(bytes: Uint8Array): PoolEvent {
   return { type: 'packets.received', packets: [{ from, bytes }] };
 }
 
-test('a member survives all input, and forwards nothing that would crash others', () => {
+test('a member survives all input, and forwards nothing that would crash others', async () => {
   let sent = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(occurrence, { minLength: 20, maxLength: 40 }), (occurrences) => {
       const member = new LoneMember();
       member.meet('a', 2);

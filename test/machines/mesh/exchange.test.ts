@@ -4,7 +4,7 @@
  * have exactly the current resources.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type ExchangeState,
@@ -338,8 +338,8 @@ describe('an Envoy that answers slowly', () => {
     { weight: 2, arbitrary: content },
   );
 
-  it('has the current resources in the end, in any order of events', () => {
-    fc.assert(
+  it('has the current resources in the end, in any order of events', async () => {
+    await fc.assert(
       fc.property(content, fc.array(move, { maxLength: 40 }), content, (start, moves, last) => {
         const stream = new Stream(start);
         const envoy = new Envoy(stream);

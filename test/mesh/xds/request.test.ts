@@ -1,6 +1,6 @@
 /** Goal: requests of xDS are read as protobufjs writes them, and no bytes make the reader hang. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { typeOf } from '../../../src/mesh/xds/codec.ts';
 import { proxyIn, requestIn } from '../../../src/mesh/xds/request.ts';
@@ -22,7 +22,7 @@ const requests = fc.record({
   known: fc.dictionary(fc.stringMatching(/^[a-z.]{0,8}$/), text, { maxKeys: 4 }),
 });
 
-it.each(['changes', 'whole state'] as const)('reads every field of the form %j', (form) => {
+it.each(['changes', 'whole state'] as const)('reads every field of the form %j', async (form) => {
   const isDelta = form === 'changes';
   const described = typeOf(`${MESSAGES}${isDelta ? 'Delta' : ''}DiscoveryRequest`);
   const property = fc.property(requests, ({ id, node, ...request }) => {
@@ -44,10 +44,10 @@ it.each(['changes', 'whole state'] as const)('reads every field of the form %j',
     const lacked = isDelta ? {} : { unsubscribed: [], known: {} };
     expect(requestIn(bytes, form)).toEqual({ ...request, ...lacked });
   });
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
-it('any bytes give a request no larger than they are, or an error', () => {
+it('any bytes give a request no larger than they are, or an error', async () => {
   const bytes = fc.uint8Array({ maxLength: 40, max: 60 });
   const property = fc.property(bytes, (message) => {
     try {
@@ -58,7 +58,7 @@ it('any bytes give a request no larger than they are, or an error', () => {
       return error instanceof RangeError || /wire type|varint/.test(String(error));
     }
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 it('reads only a limited number of texts before the rights of a stream are known', () => {

@@ -4,7 +4,7 @@
  * way.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {
   ResolverFailover,
@@ -106,7 +106,7 @@ function expectWhole({ StartNode, Nodes, Targets }: CompiledDiscoveryChain): voi
   expect(new Set(Object.keys(Targets ?? {}))).toEqual(new Set(targets));
 }
 
-test('chains are complete, have one level of splitters, and weights of 100 percent', () => {
+test('chains are complete, have one level of splitters, and weights of 100 percent', async () => {
   let compiled = 0;
   const property = fc.property(entries, (written) => {
     const chain = orRefusal(() => compileChain(REQUEST, chainEntries(written)));
@@ -125,11 +125,11 @@ test('chains are complete, have one level of splitters, and weights of 100 perce
       expect(Splits.reduce((sum, { Weight }) => sum + weightSteps(Weight), 0)).toBe(WEIGHT_STEPS);
     }
   });
-  fc.assert(property, { numRuns: RUNS });
+  await fc.assert(property, { numRuns: RUNS });
   expect(compiled).toBeGreaterThan(RUNS / 20);
 });
 
-test('chains that are checked together get the verdicts and errors that each gets alone', () => {
+test('chains that are checked together get the verdicts and errors that each gets alone', async () => {
   const defaults = fc.dictionary(
     fc.constantFrom(...SERVICES),
     fc.record({ Protocol: fc.constantFrom('http', 'grpc', 'tcp') }),
@@ -146,7 +146,7 @@ test('chains that are checked together get the verdicts and errors that each get
     expect(services.map((one) => orRefusal(() => check(one)))).toEqual(alone);
     valid += alone.filter((verdict) => typeof verdict !== 'string').length;
   });
-  fc.assert(property, { numRuns: RUNS / 2 });
+  await fc.assert(property, { numRuns: RUNS / 2 });
   expect(valid).toBeGreaterThan(RUNS / 2);
 });
 
@@ -197,7 +197,7 @@ function rowOf(redirects: readonly Partial<ResolverRedirect>[]) {
   return { ...Object.fromEntries(links), [`r${redirects.length}`]: { Subsets } };
 }
 
-test('targets that enter one long row of redirects end where each ends alone', () => {
+test('targets that enter one long row of redirects end where each ends alone', async () => {
   const rarely = (value: string) => fc.constantFrom(value, ...Array.from({ length: 9 }, () => ''));
   const link = fc.record({
     ServiceSubset: subset,
@@ -215,7 +215,7 @@ test('targets that enter one long row of redirects end where each ends alone', (
     };
     expect(endsOf(entrances)).toEqual(entrances.flatMap((one) => endsOf([one])));
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test('a long row of redirects is walked once, and still needs the protocol of each chain', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CHECK_SERVICE_NODE_FIELDS,
@@ -93,7 +93,7 @@ describe('filter expressions', () => {
     expect(() => passes(expression, WEB)).toThrow(/\d+:\d+ \(\d+\): no match found/),
   );
 
-  it('throws only its own error class, for any expression', () => {
+  it('throws only its own error class, for any expression', async () => {
     const words = [
       'Service',
       'Tags',
@@ -109,7 +109,7 @@ describe('filter expressions', () => {
       '(',
     ];
     const more = [')', '"a', '"', '[', ']', 'and', 'or', '1', 'matches', '`', 'contains'];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...words, ...more)), (parts) => {
         try {
           passes(parts.join(''), WEB);

@@ -1,6 +1,6 @@
 // A filter that pauses gives the same results as one that does not, and its steps are short.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CHECK_SERVICE_NODE_FIELDS as FIELDS } from '../../../src/model/filter/fields.ts';
 import { compileFilter, compileFilterInSteps } from '../../../src/model/filter/filter.ts';
@@ -35,7 +35,7 @@ function startFilter<Row>(expression: string, rows: readonly Row[]) {
   return Selection.of(rows).filter(passes).collect();
 }
 
-it('matches in steps what the library matches', () => {
+it('matches in steps what the library matches', async () => {
   const property = fc.property(PATTERN, fc.boolean(), fc.array(TEXT), (source, isWhole, texts) => {
     const pattern = compilePattern(isWhole ? `^(?:${source})$` : source);
     const packed = pattern.pack();
@@ -44,10 +44,10 @@ it('matches in steps what the library matches', () => {
       return atOnce(pattern.matchInSteps(text)) === expected && packed.matches(text) === expected;
     });
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
-it('lets the same records pass with pauses as without', () => {
+it('lets the same records pass with pauses as without', async () => {
   const row = fc.record({
     Service: fc.record({ ID: TEXT, Meta: fc.dictionary(fc.constant('note'), TEXT) }),
     Checks: fc.array(fc.record({ Output: TEXT }), { maxLength: 3 }),
@@ -71,7 +71,7 @@ it('lets the same records pass with pauses as without', () => {
       );
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 30 });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
 });
 
 it('pauses many times within one costly record', () => {

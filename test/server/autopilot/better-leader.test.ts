@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { chooseSuccessor, type Survey } from '../../../src/server/autopilot/better-leader.ts';
 
@@ -50,12 +50,12 @@ test.each<[string, Group, number | undefined]>([
   expect(findSuccessor(group, 0)).toBe(successor);
 });
 
-test('under any lasting faults, the leadership never returns to a server that gave it up', () => {
+test('under any lasting faults, the leadership never returns to a server that gave it up', async () => {
   const groups = fc.record({
     clocks: fc.array(fc.constantFrom(0, 0, 20, 40, 900, null), { minLength: 3, maxLength: 7 }),
     cuts: fc.array(fc.tuple(fc.nat(6), fc.nat(6))),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(groups, (group) => {
       const leaders = [0];
       for (

@@ -1,6 +1,6 @@
 // The leader skips the write of a config entry that would change nothing, and no other write.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { configEntryFields, configEntryRow } from '../../../src/model/config-entry/config-entry.ts';
 import { OwnCall } from '../../../src/rpc/method.ts';
@@ -49,7 +49,7 @@ it('writes to the log exactly the changes and the check-and-sets', async () => {
     fc.constantFrom('http', 'grpc'),
     fc.constantFrom('plain', 'plain', 'current', 'stale'),
   );
-  const property = fc.asyncProperty(fc.array(step), async (steps) => {
+  const property = fc.property(fc.array(step), async (steps) => {
     const { state, write, read } = createLeader();
     await write({ protocol: 'http' });
     let stored = { Config: { protocol: 'http' }, ModifyIndex: state.index };

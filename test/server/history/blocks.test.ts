@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { HISTORY_KINDS } from '../../../src/model/history/change.ts';
 import { momentOf } from '../../../src/model/history/times.ts';
@@ -26,7 +26,7 @@ const change = fc.record({
   }),
 });
 
-it('reads back the records of a block, and notices any flipped bit', () => {
+it('reads back the records of a block, and notices any flipped bit', async () => {
   const property = fc.property(fc.array(change, { minLength: 1 }), fc.nat(), (changes, bit) => {
     const writer = new BlockWriter();
     for (const [at, { token, draft }] of changes.entries()) {
@@ -35,7 +35,7 @@ it('reads back the records of a block, and notices any flipped bit', () => {
     }
     const { bytes } = writer.finish();
     const read = [];
-    for (const record = new BlockReader(bytes); record.next(); ) {
+    for (const record = new BlockReader(bytes); record.next();) {
       read.unshift({ token: record.author().Token, draft: record.draft() });
     }
     expect(read).toEqual(changes);
@@ -44,11 +44,11 @@ it('reads back the records of a block, and notices any flipped bit', () => {
     bytes.writeUInt8(bytes.readUInt8(place) ^ (1 << (bit % 8)), place);
     expect(blocksIn(bytes)).toEqual({ blocks: [], isWhole: false });
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
 });
 
-it('takes any bytes behind a command for an unknown author, never for an error', () => {
-  fc.assert(
+it('takes any bytes behind a command for an unknown author, never for an error', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(1, 2), fc.uint8Array({ maxLength: 4 }), (kind, rest) => {
       const trailer = Uint8Array.of(0x4d, kind, ...rest);
       expect(authorIn(trailer).By).toBe('unknown');

@@ -81,7 +81,7 @@ export function blockOf(records: readonly TestRecord[]) {
 /** In the order in which they were added. */
 export function recordsIn(block: Buffer) {
   const records = [];
-  for (const record = new BlockReader(block); record.next(); ) {
+  for (const record = new BlockReader(block); record.next();) {
     const { TimeMs, Index, Part, isApproximate } = record;
     records.push({
       TimeMs,

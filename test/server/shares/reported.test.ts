@@ -39,7 +39,7 @@ class Replica {
 
   /** Asks until the source has its latest reports, and offers nothing new. */
   async follow(source: ShareSource): Promise<void> {
-    for (let before = ''; before !== JSON.stringify(this.#reports); ) {
+    for (let before = ''; before !== JSON.stringify(this.#reports);) {
       before = JSON.stringify(this.#reports);
       const { Offers } = await source.pull(
         this.name,

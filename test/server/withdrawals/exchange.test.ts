@@ -1,6 +1,6 @@
 /** Goal: one exchange makes any two ledgers equal, and equal ones cost a digest. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
 import {
@@ -48,7 +48,7 @@ const ledger = fc.array(fc.tuple(fc.nat(90), fc.nat(3), fc.boolean()), {
 });
 
 test('both end with the latest entry of each name, and a withdrawal wins a tie', async () => {
-  const holds = fc.asyncProperty(ledger, ledger, async (one, other) => {
+  const holds = fc.property(ledger, ledger, async (one, other) => {
     const sides = [one, other].map((all) => all.map((fields) => entry(...fields)));
     const rank = ({ AtMs, IsRevived }: Withdrawal): number => 2 * AtMs + Number(!IsRevived);
     const sorted = sides.flat().sort((a, b) => rank(a) - rank(b));

@@ -21,7 +21,7 @@ test('a watcher on a client agent sees each change, whichever server has a full 
   await simulation.run(SECOND_MS);
   let seen = '';
   const watch = async (): Promise<never> => {
-    for (let index = 0; ; ) {
+    for (let index = 0; ;) {
       const { text } = await client.request(token, 'GET', `/v1/kv/watched?stale&index=${index}`);
       const [{ ModifyIndex, Value }] = JSON.parse(text);
       expect(ModifyIndex).toBeGreaterThanOrEqual(index);

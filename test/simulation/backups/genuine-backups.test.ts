@@ -3,7 +3,7 @@
  * takes. Real backups of the leader's run are forged, renamed and stripped in a directory.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { DAY_MS, HOUR_MS } from '../../../src/base/time.ts';
 import { timeAndAge } from '../../../src/cli/backup-origin.ts';
@@ -161,7 +161,7 @@ describe('a forgery', () => {
         expect(read ?? genuine).toEqual(genuine);
       },
     );
-    fc.assert(change, { seed: 1, numRuns: 200 });
+    await fc.assert(change, { seed: 1, numRuns: 200 });
   });
 
   test('with an endless header is refused after its first part', async () => {

@@ -79,7 +79,7 @@ export class Node implements NodePlan {
     const written = files.write(`${home}/settings.json`, settings);
     const isWritten = await written.then(() => true).catch(() => false);
     if (!isWritten) return { exit: 1, stdout: '', stderr: 'the settings cannot be written' };
-    for (let stdout = ''; ; ) {
+    for (let stdout = ''; ;) {
       const process = await this.#start(flags);
       if (await process?.ready) {
         void this.#keepRunning();

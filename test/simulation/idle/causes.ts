@@ -34,7 +34,7 @@ const bufferOf = (bytes: Uint8Array): Buffer =>
 /** `undefined` unless the bytes are whole frames. */
 function splitFrames(bytes: Buffer): readonly Frame[] | undefined {
   const frames: Frame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const type = bytes[at + 1] ?? -1;
     if (bytes.length - at < HEADER_BYTES || bytes[at] !== 0 || type > FRAME.goAway) return;
     const end = at + HEADER_BYTES + (type === FRAME.data ? bytes.readUInt32BE(at + 8) : 0);

@@ -6,12 +6,7 @@ import type { Codec } from '../../../src/wire/msgpack/codec.ts';
 
 /** JSON in which a function stands for a list: it makes the item at each place, and the sample has one. */
 export type Sample =
-  | string
-  | number
-  | boolean
-  | readonly number[]
-  | ((at: number) => Sample)
-  | SampleObject;
+  string | number | boolean | readonly number[] | ((at: number) => Sample) | SampleObject;
 export type SampleObject = { readonly [name: string]: Sample };
 export type Json = Record<string, unknown>;
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkLinearizable, type Operation, type SequentialModel } from './linearizable.ts';
 
@@ -66,14 +66,14 @@ describe('linearizability of a register', () => {
     expect(verdict).toEqual({ kind: 'undecided', steps: 1_000 });
   });
 
-  it('agrees with a brute-force search over every order', () => {
+  it('agrees with a brute-force search over every order', async () => {
     const operation = fc
       .tuple(fc.nat(6), fc.integer({ min: 1, max: 5 }), fc.nat(2), fc.constantFrom('r', 'w', 'l'))
       .map(([at, length, value, kind]) => {
         if (kind === 'r') return read(value, at, at + length);
         return kind === 'w' ? write(value, at, at + length) : lost(value, at);
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 6 }), (history) => {
         expect(kindOf(history) === 'linearizable').toBe(explainedBySomeOrder(history, 0));
       }),

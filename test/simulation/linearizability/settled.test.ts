@@ -1,7 +1,7 @@
 // Random histories of a correct register, in which some calls have an unknown outcome. With end
 // times for these calls the histories are still explained, and errors are still found.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkLinearizable } from './linearizable.ts';
 import { REGISTER, type RegisterCall, type RegisterOperation } from './register.ts';
@@ -124,8 +124,8 @@ function historyOf(chosen: typeof turns extends fc.Arbitrary<infer T> ? T : neve
 }
 
 describe('histories of a correct register', () => {
-  it('are explained with and without end times for unknown outcomes', () => {
-    fc.assert(
+  it('are explained with and without end times for unknown outcomes', async () => {
+    await fc.assert(
       fc.property(turns, (chosen) => {
         const history = historyOf(chosen);
         expect(checkLinearizable(REGISTER, history).kind).toBe('linearizable');
@@ -134,9 +134,9 @@ describe('histories of a correct register', () => {
     );
   });
 
-  it('are not rejected when the search over all outcomes finds no error', () => {
+  it('are not rejected when the search over all outcomes finds no error', async () => {
     const stale = fc.tuple(turns, fc.nat(), fc.nat());
-    fc.assert(
+    await fc.assert(
       fc.property(stale, ([chosen, which, from]) => {
         const history = historyOf(chosen);
         const reads = history.filter(({ call }) => call.kind === 'read');

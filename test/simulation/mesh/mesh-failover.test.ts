@@ -108,7 +108,7 @@ test.each(seeds([1]))('seed %i', { timeout: 600_000 }, async (seed) => {
 
   east.kill();
   await east.start();
-  for (const endMs = simulation.nowMs + RETURN_MS; simulation.nowMs < endMs; ) {
+  for (const endMs = simulation.nowMs + RETURN_MS; simulation.nowMs < endMs;) {
     expect(await choices(), 'after a restart').toEqual([FIRST, FIRST]);
     await simulation.run(500);
   }

@@ -49,7 +49,7 @@ test.each(seeds([7100]))('seed %i', { timeout: 600_000 }, async (seed) => {
         .map((to) => `${(simulation.nowMs / 1000).toFixed(1)} s: ${to.name} refuses ${from.name}`),
     );
   const watch = async (forMs: number): Promise<void> => {
-    for (const until = simulation.nowMs + forMs; simulation.nowMs < until; ) {
+    for (const until = simulation.nowMs + forMs; simulation.nowMs < until;) {
       await simulation.run(LOOK_EVERY_MS);
       run.expectNone(refusals());
     }

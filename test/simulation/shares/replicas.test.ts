@@ -96,7 +96,7 @@ test.each(seeds([1, 2]))(
       if (site.isRunning) void answerOf(site.agent, 'PUT', target, { token: ROOT, body });
     };
     const work = async (ms: number): Promise<void> => {
-      for (const endMs = simulation.nowMs + ms; simulation.nowMs < endMs; ) {
+      for (const endMs = simulation.nowMs + ms; simulation.nowMs < endMs;) {
         send(east, '/v1/txn', someWrites(random, ++serial));
         if (mayWriteLocally) send(shop, `/v1/kv/${PREFIX}local`, 'refused');
         await simulation.run(random.float() < 0.7 ? random.float() * 200 : 2 * SECOND_MS);

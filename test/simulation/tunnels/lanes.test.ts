@@ -90,7 +90,7 @@ test.each(seeds([1, 2]))(
     const random = simulation.random.fork('faults');
     network.link(['shop-1'], ['hub-1'], { latencyMs: [5, 30], bytesPerMs: 500, split: 0.5 });
     const work = async (ms: number): Promise<void> => {
-      for (const endMs = simulation.nowMs + ms; simulation.nowMs < endMs; ) {
+      for (const endMs = simulation.nowMs + ms; simulation.nowMs < endMs;) {
         for (const { send } of calls) send(1 + Math.floor(random.float() ** 4 * PERIOD));
         await simulation.run(Math.min(random.float() * 800, endMs - simulation.nowMs + 1));
       }

@@ -30,7 +30,7 @@ describe.each(seeds([1, 2, 14_962_766]))('seed %i', (seed) => {
       await echoing(lab, 'plant-1', 'shop'),
     ];
     const work = async (ms: number): Promise<void> => {
-      for (const endMs = simulation.nowMs + ms; simulation.nowMs < endMs; ) {
+      for (const endMs = simulation.nowMs + ms; simulation.nowMs < endMs;) {
         for (const { send, stream } of calls) {
           const kind = random.float();
           if (kind < 0.6) send(1 + Math.floor(random.float() * (kind < 0.15 ? PERIOD : 40)));

@@ -46,7 +46,7 @@ async function recoveryMs(lab: PathLab, from: string, to: string): Promise<numbe
 /** Keeps the stream full. */
 async function flood(lab: PathLab, calls: readonly Call[], ms: number, each?: () => Promise<void>) {
   const chunk = new Uint8Array(256 * 1024);
-  for (const endMs = lab.simulation.nowMs + ms; lab.simulation.nowMs < endMs; ) {
+  for (const endMs = lab.simulation.nowMs + ms; lab.simulation.nowMs < endMs;) {
     for (const { stream } of calls) while (stream.bufferedBytes < 4 * MB) stream.write(chunk);
     await (each?.() ?? lab.simulation.run(50));
   }

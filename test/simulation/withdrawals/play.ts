@@ -163,7 +163,7 @@ class Judge {
     let isOver = false;
     const tries = groups.flat().map(async ({ use, holder, works, close }) => {
       const random = scene.random.fork(`${name} ${holder.port} ${use}`);
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         isLast = isOver;
         if (!(await works())) {
           this.#find(name, `the bystander ${holder.name} on ${holder.node.name} loses its ${use}`);

@@ -85,7 +85,7 @@ async function followKey(scene: Scene, holder: Holder): Promise<Trial> {
   let [written, delivered, isOpen] = [0, 0, true];
   await put(holder, key, '0');
   const follow = async (): Promise<void> => {
-    for (let index = 0; isOpen; ) {
+    for (let index = 0; isOpen;) {
       const { status, text } = await get(holder, `/v1/kv/${key}?index=${index}&wait=12s`);
       if (status !== 200) return;
       const [{ ModifyIndex, Value }] = JSON.parse(text);

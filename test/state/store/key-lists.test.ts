@@ -3,7 +3,7 @@
  * query sees the last change.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DirEntry } from '../../../src/model/kv/kv.ts';
 import { blockingQuery } from '../../../src/state/store/blocking-query.ts';
@@ -92,8 +92,8 @@ function eagerKeys(view: StoreView, prefix: string, separator: string): readonly
 }
 
 describe('a list of keys', () => {
-  it('equals a scan of every row, whatever is written later', () => {
-    fc.assert(
+  it('equals a scan of every row, whatever is written later', async () => {
+    await fc.assert(
       fc.property(
         fc.array(changeOrReap, { maxLength: 100, size: 'max' }),
         fc.array(changeOrReap, { maxLength: 20, size: 'max' }),
@@ -143,7 +143,7 @@ describe('a list of keys', () => {
 
   it('is soon up to date for a blocking query, and its index never goes back', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(change, fc.nat(TURNS_MAX)), { maxLength: 60, size: 'max' }),
         key,
         async (changes, prefix) => {

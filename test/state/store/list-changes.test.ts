@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ItemMemo, withItemMemo } from '../../../src/base/item-memo.ts';
 import { aggregated, listChanges } from '../../../src/state/store/list-changes.ts';
@@ -22,8 +22,8 @@ class Members {
   }
 }
 
-it('finds exactly the items that only one of two sorted lists has', () => {
-  fc.assert(
+it('finds exactly the items that only one of two sorted lists has', async () => {
+  await fc.assert(
     fc.property(fc.subarray(NUMBERS), fc.subarray(NUMBERS), (before, after) => {
       const expected = { gone: without(before, after), added: without(after, before) };
       expect(atOnce(listChanges(before, after))).toEqual(expected);
@@ -31,9 +31,9 @@ it('finds exactly the items that only one of two sorted lists has', () => {
   );
 });
 
-it('an aggregate has the items of its own list, in any order and while other reads run', () => {
+it('an aggregate has the items of its own list, in any order and while other reads run', async () => {
   const how = { maker: Members, key: '', empty: () => new Members() };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.shuffledSubarray(NUMBERS)), (lists) => {
       const memo = new ItemMemo(() => true);
       const reads = lists.map((list) => ({

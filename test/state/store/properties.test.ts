@@ -3,7 +3,7 @@
  * stay unchanged, and a state that was restored from a snapshot is the same state.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { commandOf } from '../../../src/state/fsm/commands.ts';
 import { listNodes, serviceNodes } from '../../../src/state/store/read/catalog.ts';
@@ -146,8 +146,8 @@ function contentOfModel(model: Model): unknown {
 }
 
 describe('the store', () => {
-  it('equals a simple model, and its older views do not change', () => {
-    fc.assert(
+  it('equals a simple model, and its older views do not change', async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { maxLength: 40 }), (sequence) => {
         const store = new StoreHarness();
         const model: Model = { keys: new Map(), nodes: new Set(), services: new Map() };
@@ -174,7 +174,7 @@ describe('the store', () => {
 
   it('is the same after a snapshot and a restore', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(steps, { maxLength: 40 }), async (sequence) => {
+      fc.property(fc.array(steps, { maxLength: 40 }), async (sequence) => {
         const store = new StoreHarness();
         const model: Model = { keys: new Map(), nodes: new Set(), services: new Map() };
         for (const step of sequence) step(store, model);
@@ -198,8 +198,8 @@ describe('the store', () => {
 });
 
 describe('decoders of commands', () => {
-  it('throw only typed errors on arbitrary bytes', () => {
-    fc.assert(
+  it('throw only typed errors on arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.nat(34), fc.uint8Array({ maxLength: 200 }), (type, bytes) => {
         const command = commandOf(type);
         try {

@@ -1,7 +1,7 @@
 /** Goal: whenever the list of a service's proxies changes, its index rises, so that watchers wake. */
 
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ConnectProxyConfig } from '../../../src/model/catalog/catalog.ts';
 import {
@@ -40,22 +40,25 @@ function addGateway(store: StoreHarness): void {
   store.service('n', { Service: 'out', Kind });
 }
 
-test.each([false, true])('after random writes; behind a terminating gateway: %s', (isBehind) => {
-  fc.assert(
-    fc.property(fc.array(write, { minLength: 20, maxLength: 20 }), (writes) => {
-      const store = new StoreHarness();
-      const read = () => checkServiceNodes(store.view, { service: 'web', connect: true });
-      store.node('n');
-      if (isBehind) addGateway(store);
-      expect(read().result).toHaveLength(Number(isBehind));
-      for (const { ID, service } of writes) {
-        const before = read();
-        if (service === null) store.deregister({ Node: 'n', ServiceID: ID });
-        else store.service('n', { ID, ...service });
-        const after = read();
-        const rise = isDeepStrictEqual(before.result, after.result) ? 0 : 1;
-        expect(after.index).toBeGreaterThanOrEqual(before.index + rise);
-      }
-    }),
-  );
-});
+test.each([false, true])(
+  'after random writes; behind a terminating gateway: %s',
+  async (isBehind) => {
+    await fc.assert(
+      fc.property(fc.array(write, { minLength: 20, maxLength: 20 }), (writes) => {
+        const store = new StoreHarness();
+        const read = () => checkServiceNodes(store.view, { service: 'web', connect: true });
+        store.node('n');
+        if (isBehind) addGateway(store);
+        expect(read().result).toHaveLength(Number(isBehind));
+        for (const { ID, service } of writes) {
+          const before = read();
+          if (service === null) store.deregister({ Node: 'n', ServiceID: ID });
+          else store.service('n', { ID, ...service });
+          const after = read();
+          const rise = isDeepStrictEqual(before.result, after.result) ? 0 : 1;
+          expect(after.index).toBeGreaterThanOrEqual(before.index + rise);
+        }
+      }),
+    );
+  },
+);

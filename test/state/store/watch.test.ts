@@ -1,6 +1,6 @@
 /** Waiting queries are found by keys and prefixes of keys, all of them and no others. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ObjectTree } from '../../../src/state/store/object-tree.ts';
 import { kvsTable } from '../../../src/state/store/tables.ts';
@@ -12,9 +12,9 @@ const slot = fc.nat(2);
 const watch = fc.record({ slot, text, kind: fc.constantFrom('key', 'prefix') });
 
 describe('waiting queries', () => {
-  it('are woken once by what they watch, like by a search of all of them', () => {
+  it('are woken once by what they watch, like by a search of all of them', async () => {
     const round = fc.array(fc.record({ slot, text }), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.array(watch, { minLength: 1, maxLength: 4 }), { maxLength: 8 }),
         fc.array(round, { maxLength: 4 }),
@@ -58,9 +58,9 @@ describe('waiting queries', () => {
     );
   });
 
-  it('are woken by a deleted tree like by each of the deleted keys', () => {
+  it('are woken by a deleted tree like by each of the deleted keys', async () => {
     const texts = fc.array(text, { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, text, fc.array(watch, { maxLength: 8 }), (keys, prefix, watches) => {
         fc.pre(keys.some((key) => key.startsWith(prefix)));
         const before = new ObjectTree<string>();

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const SHELLS = ['/bin/sh', '/bin/bash', '/bin/zsh'].filter((path) => existsSync(path));
 
@@ -58,12 +58,12 @@ const CHOSEN = [
 
 export const HOSTILE_NAMES: readonly string[] = [
   ...CHOSEN,
-  ...fc
-    .sample(fc.array(fc.constantFrom(...CHOSEN), { minLength: 2, maxLength: 4 }), {
+  ...(
+    await fc.sample(fc.array(fc.constantFrom(...CHOSEN), { minLength: 2, maxLength: 4 }), {
       seed: 1,
       numRuns: 25,
     })
-    .map((pieces) => pieces.join('')),
+  ).map((pieces) => pieces.join('')),
 ];
 
 const PROGRAMS = ['mobius', 'consul', 'curl', 'ip', 'node', 'openssl'];

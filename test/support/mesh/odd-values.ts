@@ -1,6 +1,6 @@
 /** Seeded names, ports, expressions and header values, of which Envoy refuses about half. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FORMAT_VARIABLES } from '../../../src/model/envoy/format.ts';
 
 const oneOf = <Value>(...values: readonly Value[]) => fc.constantFrom(...values);
@@ -60,24 +60,24 @@ const headerValue = joined(mostly(variable, words('a 100% %% %'), CHARACTER), 2)
 const headerName = joined(mostly(words('x-a X-B c'), CHARACTER, words('host :path')), 2);
 
 /** The same for the same seed, without duplicates. */
-export function oddValues(seed: number) {
-  const some = <Value>(kind: fc.Arbitrary<Value>, numRuns: number): readonly Value[] => [
-    ...new Set(fc.sample(kind, { seed, numRuns })),
+export async function oddValues(seed: number) {
+  const some = async <Value>(kind: fc.Arbitrary<Value>, numRuns: number) => [
+    ...new Set(await fc.sample(kind, { seed, numRuns })),
   ];
   const withArguments = [...FORMAT_VARIABLES].filter(
     ([, { argument }]) => argument.source !== '^$',
   );
   const calls = fc.tuple(oneOf(...withArguments.map(([one]) => one)), ARGUMENT, oneOf('', ':5'));
   return {
-    names: some(name, 200),
-    ports: some(port, 80),
-    addresses: some(address, 60),
-    expressions: some(expression, 1_200),
-    headerNames: some(headerName, 150),
+    names: await some(name, 200),
+    ports: await some(port, 80),
+    addresses: await some(address, 60),
+    expressions: await some(expression, 1_200),
+    headerNames: await some(headerName, 150),
     headerValues: [
       ...Array.from(FORMAT_VARIABLES.keys(), (one) => `%${one}%`),
-      ...some(calls, 500).map((parts) => `%${parts.join('')}%`),
-      ...some(headerValue, 400),
+      ...(await some(calls, 500)).map((parts) => `%${parts.join('')}%`),
+      ...(await some(headerValue, 400)),
       ...[16_384, 16_385].map((length) => 'x'.repeat(length)),
     ],
   };

@@ -82,7 +82,7 @@ export class Reader extends Follower {
 
   protected async attempt(): Promise<string> {
     const { target, token, over = 'http1', waitMs = 600_000 } = this.#reading;
-    for (let index = 0; ; ) {
+    for (let index = 0; ;) {
       const line = `GET ${target}&index=${index}&wait=${waitMs}ms`;
       const timeoutMs = Math.min(2 * waitMs, WAIT_LIMIT_MS);
       const answer = await this.user[over](this.at, { line, token, timeoutMs });

@@ -14,7 +14,7 @@ export async function historyAt(
   token = ROOT,
 ): Promise<readonly HistoryEntry[]> {
   const entries: HistoryEntry[] = [];
-  for (let before = ''; ; ) {
+  for (let before = ''; ;) {
     const line = `GET /v1/history?${parameters}${before}`;
     const { status, text } = await sites.ask(sites.agent(agent), line, token);
     sites.expectNone(status === 200 ? [] : [`${agent}: ${line}: ${status} ${text}`]);

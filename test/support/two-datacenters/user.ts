@@ -202,7 +202,7 @@ function rawAnswerIn(received: string): RawAnswer {
 
 function joinedChunks(body: string): string | undefined {
   let text = '';
-  for (let at = 0; body.includes('\r\n', at); ) {
+  for (let at = 0; body.includes('\r\n', at);) {
     const from = body.indexOf('\r\n', at) + 2;
     const length = Number.parseInt(body.slice(at, from), 16);
     if (length === 0) return text;

@@ -95,7 +95,7 @@ export class MeshService {
   }
 
   async #followRoots(rpc: RpcCaller, signal: AbortSignal): Promise<void> {
-    for (let index = 0; !signal.aborted; ) {
+    for (let index = 0; !signal.aborted;) {
       const request = DCSpecificRequest.of({
         Datacenter: this.#dc,
         MinQueryIndex: index,

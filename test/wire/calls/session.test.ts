@@ -1,6 +1,6 @@
 /** Goal: a session of calls loses no byte at its end, is silent while idle, and survives no invalid frame. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { HOUR_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { CallSession } from '../../../src/wire/calls/session.ts';
@@ -114,7 +114,7 @@ test('any frames end at most the session, and leave nothing in the budget', asyn
   const small = fc.nat(4);
   const frame = fc.tuple(fc.nat(1), fc.nat(3), fc.nat(15), small, fc.uint8Array({ maxLength: 20 }));
   await fc.assert(
-    fc.asyncProperty(fc.array(frame, { maxLength: 30 }), async (frames) => {
+    fc.property(fc.array(frame, { maxLength: 30 }), async (frames) => {
       const { clock, windows, ends, dialer, acceptor } = sessions();
       for (let count = 0; count < 3; count += 1) dialer.open();
       await clock.advance(1);

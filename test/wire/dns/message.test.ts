@@ -1,6 +1,6 @@
 /** Goal: messages are decoded as they were encoded, and invalid input is rejected. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HEADER_BYTES, TYPE } from '../../../src/wire/dns/constants.ts';
 import { ednsOf, ednsRecord } from '../../../src/wire/dns/edns.ts';
@@ -66,18 +66,21 @@ function plain({ id, flags, question, answers, authorities, additionals }: DnsMe
 }
 
 describe('a DNS message', () => {
-  it.each<Sharing>(['shared names', 'whole names'])('is read as it was written, with %s', (how) => {
-    fc.assert(
-      fc.property(messages, (message) => {
-        const found = read(writer.write(message, how));
-        expect(found?.wellFormed).toBe(true);
-        expect(found && plain(found.message)).toEqual(plain(message));
-      }),
-    );
-  });
+  it.each<Sharing>(['shared names', 'whole names'])(
+    'is read as it was written, with %s',
+    async (how) => {
+      await fc.assert(
+        fc.property(messages, (message) => {
+          const found = read(writer.write(message, how));
+          expect(found?.wellFormed).toBe(true);
+          expect(found && plain(found.message)).toEqual(plain(message));
+        }),
+      );
+    },
+  );
 
-  it('is never longer with compressed names, and its size is known in advance', () => {
-    fc.assert(
+  it('is never longer with compressed names, and its size is known in advance', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         const shared = writer.write(message, 'shared names').length;
         expect(writer.sizeOf(message, 'shared names')).toBe(shared);
@@ -86,7 +89,7 @@ describe('a DNS message', () => {
     );
   });
 
-  it('of any bytes is decoded or rejected, in time', () => {
+  it('of any bytes is decoded or rejected, in time', async () => {
     const header = fc.uint8Array({ minLength: HEADER_BYTES, maxLength: HEADER_BYTES });
     const pointers = fc.array(fc.constantFrom(0xc0, 0x0c, 0x0d, 0x0e, 0x01, 0x3f, 0x00), {
       maxLength: 500,
@@ -95,7 +98,7 @@ describe('a DNS message', () => {
       fc.uint8Array({ maxLength: 700 }),
       fc.tuple(header, pointers).map(([head, rest]) => Uint8Array.from([...head, ...rest])),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (random) => {
         const found = read(random);
         if (found?.wellFormed) ednsOf(found.message.additionals);
@@ -107,8 +110,8 @@ describe('a DNS message', () => {
     );
   });
 
-  it('that is truncated anywhere is rejected, or has the records before the cut', () => {
-    fc.assert(
+  it('that is truncated anywhere is rejected, or has the records before the cut', async () => {
+    await fc.assert(
       fc.property(messages, fc.nat(), (message, at) => {
         const whole = writer.write(message, 'shared names');
         const found = read(whole.subarray(0, HEADER_BYTES + (at % (whole.length - HEADER_BYTES))));

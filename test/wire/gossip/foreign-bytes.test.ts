@@ -1,7 +1,7 @@
 // For any input, no decoder throws, every split gives the same result, large input is rejected.
 
 import { isIP } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { bytesToIp, ipToBytes, parseJoinAddress } from '../../../src/wire/gossip/address.ts';
 import { readConsulEvent } from '../../../src/wire/gossip/consul-event.ts';
@@ -45,8 +45,8 @@ const likely = fc
   .map(([type, rest]) => Buffer.concat([Buffer.of(type), rest]));
 
 describe('arbitrary bytes', () => {
-  test('never make a decoder throw', () => {
-    fc.assert(
+  test('never make a decoder throw', async () => {
+    await fc.assert(
       fc.property(fc.oneof(bytes, likely), (data) => {
         openPacket(data, RULES);
         openPacket(data, { ...RULES, keys: [key] });
@@ -71,8 +71,8 @@ describe('arbitrary bytes', () => {
     );
   });
 
-  test('a changed byte of an encrypted message is detected', () => {
-    fc.assert(
+  test('a changed byte of an encrypted message is detected', async () => {
+    await fc.assert(
       fc.property(bytes, fc.nat(), fc.integer({ min: 1, max: 255 }), (data, at, change) => {
         const sealed = seal(key, nonce, data);
         const index = 1 + (at % (sealed.length - 1));
@@ -84,11 +84,11 @@ describe('arbitrary bytes', () => {
 });
 
 describe('round trips', () => {
-  test('LZW returns its input', () => {
+  test('LZW returns its input', async () => {
     const repetitive = fc
       .array(fc.tuple(fc.uint8Array({ maxLength: 8 }), fc.integer({ min: 1, max: 400 })))
       .map((parts) => Buffer.concat(parts.flatMap(([part, times]) => Array(times).fill(part))));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(repetitive, fc.uint8Array({ maxLength: 6_000 })), (data) => {
         const back = lzwDecompress(lzwCompress(data), data.length);
         expect(back.ok && back.output.equals(data)).toBe(true);
@@ -97,8 +97,8 @@ describe('round trips', () => {
     );
   });
 
-  test('encryption and decryption, both versions, any key of the ring', () => {
-    fc.assert(
+  test('encryption and decryption, both versions, any key of the ring', async () => {
+    await fc.assert(
       fc.property(bytes, fc.constantFrom(0 as const, 1 as const), bytes, (data, version, extra) => {
         const sealed = seal(key, nonce, data, extra, version);
         const opened = open([Buffer.alloc(32), key], sealed, extra);
@@ -107,8 +107,8 @@ describe('round trips', () => {
     );
   });
 
-  test('addresses', () => {
-    fc.assert(
+  test('addresses', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (text) => {
         const data = ipToBytes(text) as Buffer;
         const printed = bytesToIp(data) as string;
@@ -119,7 +119,7 @@ describe('round trips', () => {
       unit: fc.constantFrom('1', '25', '::', ':', '.', 'f', '0'),
       maxLength: 12,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(almost, (text) => {
         expect(ipToBytes(text) !== null).toBe(isIP(text) !== 0);
       }),
@@ -136,8 +136,8 @@ describe('round trips', () => {
     expect(parseJoinAddress('::1', 1)).toEqual({ name: '', host: '::1', port: 1 });
   });
 
-  test('snapshots, with any names', () => {
-    fc.assert(
+  test('snapshots, with any names', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.string({ minLength: 1 })), (names) => {
         const usable = names.filter((name) => !name.includes('\n'));
         const alive = new Map(usable.map((name) => [name, '10.0.0.1:8301']));
@@ -164,13 +164,13 @@ describe('streams', () => {
     userState: Buffer.alloc(100, 1),
   } as const;
 
-  test('every split gives the same result, in every wrapper', () => {
+  test('every split gives the same result, in every wrapper', async () => {
     const wrappings = fc.record({
       compression: fc.constantFrom('always' as const, 'never' as const),
       seal: fc.constantFrom(null, { key, nonce }),
       label: fc.constantFrom('', 'pool'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(wrappings, fc.array(fc.nat(1_000)), (wrapping, cuts) => {
         const data = wrapStream(encodeStreamMessage(message), { ...wrapping, side: 'dialer' });
         const keys = wrapping.seal === null ? [] : [key];

@@ -29,7 +29,7 @@ function keysOf(vector: Vector): Buffer[] {
 /** Whole packets of a connection, each after its length; the recordings may end anywhere. */
 function frames(data: Buffer): Buffer[] {
   const packets: Buffer[] = [];
-  for (let at = 0; at + 4 <= data.length; ) {
+  for (let at = 0; at + 4 <= data.length;) {
     const size = data.readUInt32BE(at);
     if (at + 4 + size > data.length) break;
     packets.push(data.subarray(at + 4, at + 4 + size));

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { framed, MessageReader } from '../../../src/wire/grpc/frames.ts';
 
 const BYTES_MAX = 100;
 
-it('reads the same messages however their bytes are divided', () => {
+it('reads the same messages however their bytes are divided', async () => {
   const message = fc.uint8Array({ maxLength: BYTES_MAX });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message), fc.array(fc.nat(), { maxLength: 20 }), (messages, cuts) => {
       const bytes = Buffer.concat(messages.map((one) => framed(one)));
       const ends = [...cuts.map((cut) => cut % (bytes.length + 1)), bytes.length];

@@ -1,6 +1,6 @@
 /** Goal: a response gives the same body however it is split, and one that is cut off is an error. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AnswerStream } from '../../../src/wire/http/answer-stream.ts';
 import type { ByteStream, StreamListener } from '../../../src/world/world.ts';
@@ -18,7 +18,7 @@ async function bodyOf(bytes: Buffer, step: number): Promise<string> {
 
 it('reads bodies with a length and in chunks', async () => {
   const parts = fc.array(fc.stringMatching(/^[a0\r\n]{1,20}$/), { minLength: 1, maxLength: 4 });
-  const property = fc.asyncProperty(parts, fc.boolean(), fc.nat(30), fc.nat(), async (...given) => {
+  const property = fc.property(parts, fc.boolean(), fc.nat(30), fc.nat(), async (...given) => {
     const [texts, isChunked, step, cut] = given;
     const body = texts.join('');
     const chunks = texts.map((text) => `${text.length.toString(16)};x\r\n${text}\r\n`).join('');

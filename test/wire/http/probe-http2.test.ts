@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { encodeHeaderBlock } from '../../../src/wire/http/hpack.ts';
 import { probeHttp2 } from '../../../src/wire/http/probe-http2.ts';
@@ -42,16 +42,12 @@ it('exchanges headers of any text and length with another implementation', async
   const to = { host: '127.0.0.1', port: (server.address() as AddressInfo).port, timeoutMs: 60_000 };
   const { network } = createNodeWorld();
   const lengths = fc.constantFrom(1, 126, 127, 255, 2000, 40_000);
-  const property = fc.asyncProperty(
-    fc.string({ size: 'medium' }),
-    lengths,
-    async (some, length) => {
-      const text = `a${some}a`.padEnd(length, 'e');
-      const request = { ...REQUEST, header: { 'X-Text': [text] } };
-      const answer = await probeHttp2(await network.connectTcp(to), request, 0);
-      expect(answer).toMatchObject({ status: 429, retryAfter: text });
-    },
-  );
+  const property = fc.property(fc.string({ size: 'medium' }), lengths, async (some, length) => {
+    const text = `a${some}a`.padEnd(length, 'e');
+    const request = { ...REQUEST, header: { 'X-Text': [text] } };
+    const answer = await probeHttp2(await network.connectTcp(to), request, 0);
+    expect(answer).toMatchObject({ status: 429, retryAfter: text });
+  });
   await fc.assert(property, { numRuns: 25 });
 });
 
@@ -68,7 +64,7 @@ it('ends any frames with an answer or a plain error, however they are split', as
   const payload = fc.oneof(fc.uint8Array(), fc.constant(Uint8Array.of(0x88)));
   const type = fc.oneof(fc.nat(1), fc.nat(10));
   const frames = fc.array(fc.tuple(type, fc.nat(63), fc.nat(1), payload));
-  const property = fc.asyncProperty(frames, fc.integer({ min: 1, max: 20 }), async (all, size) => {
+  const property = fc.property(frames, fc.integer({ min: 1, max: 20 }), async (all, size) => {
     const bytes = Buffer.concat(all.map((parts) => frame(...parts)));
     const whole = await outcomeOf(bytes, bytes.length);
     expect(whole).toMatch(/^(\d{3} |Error: (malformed|http2:|unexpected end))/);

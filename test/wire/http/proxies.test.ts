@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { askProvider } from '../../../src/acl/login/fetch.ts';
 import { probeHttpCheck } from '../../../src/agent/checks/probes/http.ts';
@@ -69,9 +69,9 @@ describe('the choice', () => {
     expect([proxy?.host, ...login]).toEqual(['p:3128', user, password]);
   });
 
-  it('reads any escaped login as a URL has it', () => {
+  it('reads any escaped login as a URL has it', async () => {
     const text = fc.string({ unit: 'grapheme' }).map(encodeURIComponent);
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (username, password) => {
         const https = `http://${username}:${password}@p:3128`;
         const proxy = proxyFor(new URL('https://a.test'), { http: '', https, except: '' });

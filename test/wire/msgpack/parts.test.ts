@@ -1,6 +1,6 @@
 /** Large values are passed on as they are, and the bytes are those of a writer that copies them. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MsgpackWriter, written, writtenParts } from '../../../src/wire/msgpack/writer.ts';
 
@@ -9,8 +9,8 @@ const lengths = fc.array(fc.constantFrom(0, 1, 30, 5_000, LARGE - 1, LARGE, 70_0
   maxLength: 8,
 });
 
-it('writes the same bytes whole and in parts, and later messages leave them unchanged', () => {
-  fc.assert(
+it('writes the same bytes whole and in parts, and later messages leave them unchanged', async () => {
+  await fc.assert(
     fc.property(lengths, fc.boolean(), (sizes, isRaw) => {
       const values = sizes.map((size, at) => Buffer.alloc(size, at + 1));
       const write = (writer: MsgpackWriter): void => {

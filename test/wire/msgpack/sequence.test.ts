@@ -1,6 +1,6 @@
 /** Lists of any length are encoded like slices, whatever produces their items. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CodecSteps } from '../../../src/wire/msgpack/codec.ts';
 import { MsgpackReader } from '../../../src/wire/msgpack/reader.ts';
@@ -34,8 +34,8 @@ function inSteps<T>(steps: Generator<undefined, T>): T {
 }
 
 describe('a sequence', () => {
-  it('has the bytes of a slice, in one go and in steps, with or without a known length', () => {
-    fc.assert(
+  it('has the bytes of a slice, in one go and in steps, with or without a known length', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const expected = encode(Eager, value);
         const { List } = value;
@@ -51,8 +51,8 @@ describe('a sequence', () => {
     );
   });
 
-  it('is decoded like a slice, in one go and in steps, repeatedly', () => {
-    fc.assert(
+  it('is decoded like a slice, in one go and in steps, repeatedly', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const bytes = encode(Eager, value);
         expect(decode(Long, bytes)).toEqual(value);

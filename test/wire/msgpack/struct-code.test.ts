@@ -1,6 +1,6 @@
 // The generated code of a struct gives the same results as the loops that it replaces.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   any,
@@ -25,15 +25,15 @@ for (let use = 0; use < USES_BEFORE_CODE; use++) tryDecode(used, encode(used, us
 const text = fc.constantFrom('', 'a', 'ü');
 const tags = fc.option(fc.array(text, { maxLength: 2 }));
 
-it('writes the same bytes', () => {
+it('writes the same bytes', async () => {
   const record = fc.record({ Port: fc.nat(65_535), Name: text, Tags: tags, [ODD]: text });
   const property = fc.property(record, (value) => {
     expect(encode(used, value)).toEqual(encode(fresh(), value));
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
-it('reads the same from keys that are missing, repeated, unknown, unsorted or cut off', () => {
+it('reads the same from keys that are missing, repeated, unknown, unsorted or cut off', async () => {
   const entry = fc.oneof(
     fc.tuple(fc.constant('Port'), fc.nat(70_000)),
     fc.tuple(fc.constantFrom('Name', ODD, 'Other', 'Names'), fc.option(text)),
@@ -50,5 +50,5 @@ it('reads the same from keys that are missing, repeated, unknown, unsorted or cu
     const bytes = whole.subarray(0, whole.length - cut);
     expect(JSON.stringify(tryDecode(used, bytes))).toBe(JSON.stringify(tryDecode(fresh(), bytes)));
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });

@@ -1,6 +1,6 @@
 /** Goal: a field with a value survives decoding and encoding; an empty one is dropped. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { MsgpackAny } from '../../../src/wire/msgpack/reader.ts';
 import {
@@ -35,7 +35,7 @@ const { tree } = fc.letrec<{ tree: MsgpackAny }>((tie) => ({
   ),
 }));
 
-it('keeps exactly the fields that have a value, also once the code of the struct is generated', () => {
+it('keeps exactly the fields that have a value, also once the code of the struct is generated', async () => {
   const property = fc.property(tree, tree, (A, Z) => {
     const { names, value } = again({ A, Inner: { M: 'm', Z }, M: 'm' });
     expect(value).toEqual({
@@ -45,7 +45,7 @@ it('keeps exactly the fields that have a value, also once the code of the struct
     });
     expect(names).toEqual([...(isEmpty(A) ? [] : ['A']), ...(isEmpty(Z) ? [] : ['Inner.Z'])]);
   });
-  fc.assert(property, { seed: 25, numRuns: 300 });
+  await fc.assert(property, { seed: 25, numRuns: 300 });
 });
 
 it('takes the default partition and the zero time as empty, and no other', () => {

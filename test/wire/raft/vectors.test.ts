@@ -1,7 +1,7 @@
 /** The transport bytes of real servers, decoded and encoded again to the same bytes. */
 
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
 import {
@@ -106,9 +106,9 @@ describe('raft transport, recorded requests', () => {
 describe('raft transport, arbitrary bytes', () => {
   const ignore = { request: () => {}, state: () => {}, response: () => {}, failed: () => {} };
 
-  it('never throws, for any bytes and splits', () => {
+  it('never throws, for any bytes and splits', async () => {
     const piece = fc.uint8Array({ maxLength: 80 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 5 }), fc.nat(4), (pieces, type) => {
         const requests = new RequestParser(ignore);
         const responses = new ResponseParser(ignore);

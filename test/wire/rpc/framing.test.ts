@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decode, encode, tryDecode } from '../../../src/wire/msgpack/schema.ts';
 import {
@@ -70,11 +70,11 @@ describe('msgpack-RPC framing', () => {
     },
   );
 
-  it('finds the same values however the bytes are split', () => {
+  it('finds the same values however the bytes are split', async () => {
     const bytes = Buffer.concat(exchanges.map((vector) => Buffer.from(vector.hex, 'hex')));
     const whole = split([bytes]).values;
     expect(whole).toHaveLength(exchanges.length * 2);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 9 }),
         (sizes) => {
@@ -99,8 +99,8 @@ describe('msgpack-RPC framing', () => {
     }
   });
 
-  it('survives arbitrary bytes and never keeps more than it received', () => {
-    fc.assert(
+  it('survives arbitrary bytes and never keeps more than it received', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 10 }), (pieces) => {
         const given = pieces.reduce((sum, piece) => sum + piece.length, 0);
         const { held, values } = split(pieces);

@@ -1,6 +1,6 @@
 /** Goal: DER is written and read as node-forge does it, and nothing malformed is accepted. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import forge from 'node-forge';
 import { expect, it } from 'vitest';
 import {
@@ -59,12 +59,12 @@ function holds(value: Der, tree: Tree): boolean {
   return isComplete && items.every((item, at) => holds(item, tree.items[at] as Tree));
 }
 
-it('writes the bytes that node-forge writes, and reads them back', () => {
+it('writes the bytes that node-forge writes, and reads them back', async () => {
   const agrees = (tree: Tree): boolean => {
     const bytes = Buffer.from(asn1.toDer(theirs(tree)).getBytes(), 'latin1');
     return encodeDer(ours(tree)).equals(bytes) && holds(decodeDer(bytes), tree);
   };
-  fc.assert(fc.property(trees, agrees), RUNS);
+  await fc.assert(fc.property(trees, agrees), RUNS);
 });
 
 it('writes the identifier of ECDSA with SHA-256', () => {
@@ -72,7 +72,7 @@ it('writes the identifier of ECDSA with SHA-256', () => {
   expect(bytes.toString('hex')).toBe('06082a8648ce3d040302');
 });
 
-it('accepts a changed value only if its items still fill it exactly', () => {
+it('accepts a changed value only if its items still fill it exactly', async () => {
   const isWhole = (value: Der): boolean => {
     if ((value.charCodeAt(0) & 0x20) === 0) return true;
     const items = childrenOf(value);
@@ -87,7 +87,7 @@ it('accepts a changed value only if its items still fill it exactly', () => {
       return String(error).endsWith('not a DER value');
     }
   };
-  fc.assert(fc.property(trees, fc.nat(20), fc.nat(255), holdsAfterChange), RUNS);
+  await fc.assert(fc.property(trees, fc.nat(20), fc.nat(255), holdsAfterChange), RUNS);
 });
 
 it.each([

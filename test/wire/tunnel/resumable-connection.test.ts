@@ -1,6 +1,6 @@
 /** Goal: the memory of frames is used again, and no byte of one connection ever appears in another. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { borrowCopy } from '../../../src/base/spare-buffers.ts';
 import { ResumableStreams } from '../../../src/wire/tunnel/resumable.ts';
@@ -155,7 +155,7 @@ const step = fc.record({
 
 test('under resumption and resets, each connection gets its own bytes, and all of them', async () => {
   const steps = fc.array(step, { minLength: 20, maxLength: 30 });
-  const property = fc.asyncProperty(steps, async (story) => {
+  const property = fc.property(steps, async (story) => {
     const tunnel = new Tunnel();
     const open: Partial<Record<Side, User>>[] = [];
     while (open.length < CONNECTIONS) open.push(await tunnel.open());
@@ -184,7 +184,7 @@ test('under resumption and resets, each connection gets its own bytes, and all o
 });
 
 test('a connection that was opened on a dead line goes on in the next tunnel', async () => {
-  const property = fc.asyncProperty(fc.nat(200), fc.nat(2), async (arrivedBytes, moreCuts) => {
+  const property = fc.property(fc.nat(200), fc.nat(2), async (arrivedBytes, moreCuts) => {
     const tunnel = new Tunnel();
     const pair = tunnel.begin();
     pair.dialer?.write(100);

@@ -1,6 +1,6 @@
 /** Goal: whatever windows were granted, they fit into the budget when all readers pause. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type StreamCarrier, TunnelStream } from '../../../src/wire/tunnel/stream.ts';
 import {
@@ -50,7 +50,7 @@ function openTransfer(budget: WindowBudget) {
   };
 }
 
-test('paused transfers stay within the budget, are not reset, and leave room for another', () => {
+test('paused transfers stay within the budget, are not reset, and leave room for another', async () => {
   const stories = fc.record({
     memoryMib: fc.constantFrom(512, 1024, 65_536),
     ends: fc.integer({ min: 1, max: 4 }),
@@ -78,7 +78,7 @@ test('paused transfers stay within the budget, are not reset, and leave room for
     next.run(12);
     expect([whole.heldBytes, next.credit()]).toEqual([0, 8 * MIB]);
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('a slow stream gives its growth back', () => {

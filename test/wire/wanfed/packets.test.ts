@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodePacketFrame,
@@ -30,11 +30,11 @@ describe('gossip packets between datacenters', () => {
     expect(encodePacketFrame(packets[0] as Buffer).equals(bytes)).toBe(true);
   });
 
-  it.each(connections)('$name gives the same packets however it is split', (vector) => {
+  it.each(connections)('$name gives the same packets however it is split', async (vector) => {
     const bytes = Buffer.from(vector.hex, 'hex');
     const whole = parse([bytes]).packets;
     expect(whole.length).toBeGreaterThan(2);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 500 }), (size) => {
         const pieces: Buffer[] = [];
         for (let at = 0; at < bytes.length; at += size) pieces.push(bytes.subarray(at, at + size));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodeHeader,
@@ -87,10 +87,10 @@ describe('yamux frames', () => {
     expect(reencode(frames).toString('hex')).toBe(vector.hex);
   });
 
-  it('decodes the same frames however the bytes are split', () => {
+  it('decodes the same frames however the bytes are split', async () => {
     const bytes = Buffer.concat(frameVectors.map((vector) => Buffer.from(vector.hex, 'hex')));
     const whole = parse([bytes]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 }), (sizes) => {
         const pieces: Buffer[] = [];
         for (let at = 0, turn = 0; at < bytes.length; turn++) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeHeader, FLAG, FRAME } from '../../../src/wire/yamux/frames.ts';
 import { ROOM_BYTES_MAX, STREAMS_MAX, YamuxSession } from '../../../src/wire/yamux/session.ts';
@@ -270,7 +270,7 @@ describe('a yamux session', () => {
 
   it('carries many streams at once, however the bytes of the connection are split', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.oneof(
           fc.record({
             sizes: fc.array(fc.nat(300_000), { minLength: 1, maxLength: 8 }),
@@ -353,8 +353,8 @@ describe('a yamux session', () => {
     expect(started).toBe(true);
   });
 
-  it('survives arbitrary bytes: nothing thrown, nothing kept', () => {
-    fc.assert(
+  it('survives arbitrary bytes: nothing thrown, nothing kept', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 20 }), (pieces) => {
         const clock = new ManualClock();
         const [, connection] = streamPair();

@@ -1,6 +1,6 @@
 /** Goal: the meter of `mobius top` finds heavy callers in fixed memory, and its report has no secret. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type HttpAnswer, jsonAnswer } from '../../../src/api/http/message.ts';
 import { RouteTable } from '../../../src/api/http/router.ts';
@@ -18,10 +18,10 @@ function metering() {
   return { time, meter, report };
 }
 
-it('keeps every key that has more than its share, and lacks at most that share of it', () => {
+it('keeps every key that has more than its share, and lacks at most that share of it', async () => {
   const KEPT = 4;
   const key = fc.oneof(fc.nat(2), fc.nat(200)).map(String);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(key, { minLength: 1, maxLength: 400, size: 'max' }), (keys) => {
       const hitters = new HeavyHitters(KEPT);
       for (const one of keys) hitters.add(one, '', 1, 0, 0);

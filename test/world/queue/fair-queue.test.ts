@@ -1,6 +1,6 @@
 // The fair queue, on a clock where work takes exactly as long as each test says.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LoadMeter } from '../../../src/world/load/meter.ts';
 import { pause } from '../../../src/world/pause.ts';
@@ -47,7 +47,7 @@ it('keeps each round short, and a bystander behind one piece at most, whatever a
     ms: fc.integer({ min: 1, max: PIECE_MS_MAX }),
   });
   const requests = fc.array(request, { minLength: 5, maxLength: 20 });
-  const property = fc.asyncProperty(requests, fc.nat(8), async (load, rounds) => {
+  const property = fc.property(requests, fc.nat(8), async (load, rounds) => {
     const { clock, queue, send, measureWait } = createQueue();
     const event = new Promise((resolve) => clock.setTimeout(() => resolve(0), 0));
     const all = load.map(({ shape, ms }) =>
@@ -74,7 +74,7 @@ it('keeps each round short, and a bystander behind one piece at most, whatever a
   await fc.assert(property, { seed: 1, numRuns: 40 });
 });
 
-it('gives busy callers the same time, whatever their pieces cost', () => {
+it('gives busy callers the same time, whatever their pieces cost', async () => {
   const costs = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 2, maxLength: 12 });
   const property = fc.property(costs, (pieceMs) => {
     const root = new TimeShare<{ name: string; ms: number; usedMs: number }>();
@@ -89,7 +89,7 @@ it('gives busy callers the same time, whatever their pieces cost', () => {
     }
     return root.size === callers.length;
   });
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
 });
 
 it('does not let a crowd of addresses delay a caller with a token', async () => {

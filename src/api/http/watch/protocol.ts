@@ -30,11 +30,7 @@ export interface Watch {
 }
 
 export type WatchLine<Row = unknown, Value = unknown> =
-  | RowsLine<Row>
-  | ValueLine<Value>
-  | FailureLine
-  | RightsLine
-  | Heartbeat;
+  RowsLine<Row> | ValueLine<Value> | FailureLine | RightsLine | Heartbeat;
 
 /**
  * For a route that answers with a JSON array. Rows have no order. A key stays the same while its row

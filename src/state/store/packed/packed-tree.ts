@@ -205,7 +205,7 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
     const bytes = this.#bytesAt(location);
     this.packedBytes += bytes;
     // Deleted rows must be freed as fast as new ones take their room.
-    for (let left = bytes; left > 0 && this.#unburied.length > 0; ) left -= this.#buryLeaf();
+    for (let left = bytes; left > 0 && this.#unburied.length > 0;) left -= this.#buryLeaf();
     if (place < 0) {
       this.size += 1;
       this.#insert(low, leaf, ~place, location);
@@ -358,7 +358,7 @@ export class PackedTree<Row> extends PackedRows<Row> implements RowTree<Row> {
    * still in use to another slab.
    */
   #clear(bytes: number): void {
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const location = this.#memory.nextToClear();
       if (location === null) return;
       const slab = this.slabs.slabOf(location);

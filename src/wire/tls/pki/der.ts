@@ -166,7 +166,7 @@ function hasShortTags({ type, value }: ReturnType<typeof asn1.fromDer>): boolean
 export function childrenOf(value: Der): readonly Der[] {
   if (!(value.charCodeAt(0) & CONSTRUCTED)) throw new PkiError('unexpected DER: a primitive value');
   const items: Der[] = [];
-  for (let at = contentStart(value, 0); at < value.length; ) {
+  for (let at = contentStart(value, 0); at < value.length;) {
     const end = contentStart(value, at) + contentLength(value, at);
     items.push(value.slice(at, end) as Der);
     at = end;

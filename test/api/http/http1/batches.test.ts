@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Serve } from '../../../../src/api/http/exchange.ts';
 import { Http1Connection } from '../../../../src/api/http/http1/connection.ts';
@@ -143,7 +143,7 @@ describe('requests of one turn', () => {
     expect(server.events).toEqual([]);
   });
 
-  it('are each answered once and in order, however their bytes are spread over turns', () => {
+  it('are each answered once and in order, however their bytes are spread over turns', async () => {
     const put = 'PUT /2 HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc';
     const step = fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 60 }), fc.nat(5));
     const property = fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
@@ -162,7 +162,7 @@ describe('requests of one turn', () => {
         expect(received.map((text) => text.slice(-2))).toEqual(['/1', '/2', '/3', '/4']);
       }
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 });
 

@@ -3,7 +3,7 @@
  * same bytes of a client; the responses are compared byte for byte.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Conversation,
@@ -125,7 +125,7 @@ it('the result does not depend on how the bytes are split', async () => {
   );
   const cuts = fc.array(fc.nat({ max: 6_000 }), { maxLength: 12 });
   await fc.assert(
-    fc.asyncProperty(fc.array(parts, { maxLength: 5 }), cuts, async (texts, at) => {
+    fc.property(fc.array(parts, { maxLength: 5 }), cuts, async (texts, at) => {
       const bytes = said(texts.join(''));
       const ends = [...at.sort((a, b) => a - b), bytes.length];
       const pieces = ends.map((end, n) => bytes.subarray(n === 0 ? 0 : ends[n - 1], end));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { WatchBudget } from '../../../../src/api/http/watch/budget.ts';
 import { WatchLines } from '../../../../src/api/http/watch/lines.ts';
@@ -10,7 +10,7 @@ const linesOf = (budget = new WatchBudget(7)) => new WatchLines({ ID: 'a', Path:
 const lineFor = (lines: WatchLines, json: string) =>
   atOnce(lines.answered(Buffer.from(json))).join('');
 
-it('a client that applies the lines has the rows of each answer', () => {
+it('a client that applies the lines has the rows of each answer', async () => {
   const name = fc.constantFrom('a', 'a#2', '__proto__', '],"\\', 'ü\n', '');
   const row = fc.oneof(
     name,
@@ -18,7 +18,7 @@ it('a client that applies the lines has the rows of each answer', () => {
     fc.jsonValue({ maxDepth: 2 }),
   );
   const texts = (rows: Iterable<unknown>) => [...rows].map((one) => JSON.stringify(one)).sort();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(row), { maxLength: 6 }), (answers) => {
       const [lines, known] = [linesOf(), new Map<string, unknown>()];
       for (const rows of answers) {

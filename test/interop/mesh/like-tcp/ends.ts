@@ -91,7 +91,7 @@ export class End {
 
   async #write(bytes: number): Promise<boolean> {
     let wasPartial = false;
-    for (const goal = this.#sent + bytes; this.#sent < goal; ) {
+    for (const goal = this.#sent + bytes; this.#sent < goal;) {
       const at = this.#sent % NOISE.length;
       const size = Math.min(goal - this.#sent, NOISE.length - at);
       let tries = 0;
@@ -110,7 +110,7 @@ export class End {
   async #readAll({ afterMs, restMs }: Reading): Promise<Outcome> {
     // The script says when the reader begins, and how slow it is.
     await pause(afterMs);
-    for (let isIntact = true; ; ) {
+    for (let isIntact = true; ;) {
       const at = this.#received % NOISE.length;
       const got = await this.#retry(() => {
         const size = readSync(this.#fd, PIECE, 0, Math.min(PIECE.length, NOISE.length - at), null);

@@ -1,6 +1,6 @@
 /** Goal: the front of `reach -all` reads each client's protocol in any pieces, and leads only where it should. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   ANSWER_HEAD_BYTES_MAX,
@@ -110,7 +110,7 @@ test('a tunnel delivers exactly what follows its handshake, in any pieces', asyn
     socks('XRay.clinic-3.consul'),
     'CONNECT xray.clinic-3:443 HTTP/1.0\r\n\r\n',
   );
-  const property = fc.asyncProperty(handshake, fc.string(), anyCuts, async (first, rest, cuts) => {
+  const property = fc.property(handshake, fc.string(), anyCuts, async (first, rest, cuts) => {
     const { ask, dialed } = createPort();
     await ask(first + rest, cuts);
     expect(dialed.map(({ name, end }) => [name, end.text])).toEqual([['xray.clinic-3', rest]]);
@@ -123,7 +123,7 @@ test('each request of a connection reaches its own service, and its answer comes
     minLength: 1,
     maxLength: 6,
   });
-  const property = fc.asyncProperty(names, anyCuts, async (all, cuts) => {
+  const property = fc.property(names, anyCuts, async (all, cuts) => {
     const { ask, dialed } = createPort();
     const secret = 'Proxy-Authorization: x\r\n';
     const client = await ask(all.map((name) => get(`http://${name}/x`, secret)).join(''), cuts);
@@ -145,24 +145,18 @@ test('damaged handshakes lead to no other name, and end within the time limit', 
   const noise = fc
     .uint8Array({ maxLength: 4 })
     .map((bytes) => Buffer.from(bytes).toString('latin1'));
-  const property = fc.asyncProperty(
-    valid,
-    fc.nat(),
-    noise,
-    anyCuts,
-    async (text, at, more, cuts) => {
-      const { ask, dialed, simulation } = createPort();
-      const damaged = text.slice(0, at % text.length) + more + text.slice((at % text.length) + 1);
-      const client = await ask(damaged, cuts);
-      await simulation.run(FRONT_LIMITS.headMs);
-      expect(dialed.length > 0 || client.hasEnded).toBe(true);
-      for (const { name } of dialed) expect(damaged.toLowerCase()).toContain(name);
-    },
-  );
+  const property = fc.property(valid, fc.nat(), noise, anyCuts, async (text, at, more, cuts) => {
+    const { ask, dialed, simulation } = createPort();
+    const damaged = text.slice(0, at % text.length) + more + text.slice((at % text.length) + 1);
+    const client = await ask(damaged, cuts);
+    await simulation.run(FRONT_LIMITS.headMs);
+    expect(dialed.length > 0 || client.hasEnded).toBe(true);
+    for (const { name } of dialed) expect(damaged.toLowerCase()).toContain(name);
+  });
   await fc.assert(property, SEEDED);
 });
 
-test('the readers of SOCKS5 never read beyond their bytes, and need at most 262', () => {
+test('the readers of SOCKS5 never read beyond their bytes, and need at most 262', async () => {
   const bytes = fc
     .uint8Array({ maxLength: 300, size: 'max' })
     .map((one) => Uint8Array.of(5, 1, 0, 3, ...one));
@@ -174,10 +168,10 @@ test('the readers of SOCKS5 never read beyond their bytes, and need at most 262'
       if (reading.state === 'incomplete') expect(all.length - from).toBeLessThan(262);
     }
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
-test('an answer ends at the same byte in any pieces, and nothing behind it is passed on', () => {
+test('an answer ends at the same byte in any pieces, and nothing behind it is passed on', async () => {
   const answers = fc.constantFrom(
     [ok('hello'), ok('hello')],
     [
@@ -207,7 +201,7 @@ test('an answer ends at the same byte in any pieces, and nothing behind it is pa
     const isOver = cutUp(sent + surplus, cuts).some((piece) => reader.read(piece, pass) !== 'more');
     expect([isOver, passed]).toEqual([true, wanted]);
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 test('a service cannot answer for the next one', async () => {

@@ -1,6 +1,6 @@
 /** Goal: a flow keeps the borders of its datagrams, and drops and counts what is late or too much. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FLOW_LIMITS, Flow } from '../../../../src/mesh/proxy/udp/flow.ts';
 import { UdpFlows } from '../../../../src/mesh/proxy/udp/flows.ts';
@@ -34,7 +34,7 @@ function createFlow() {
   return { simulation, world, room, flow, dropped, sent };
 }
 
-test('datagrams are read back as they were framed, in pieces of any size', () => {
+test('datagrams are read back as they were framed, in pieces of any size', async () => {
   const datagrams = fc.array(
     fc.record({ atMs: fc.nat(2 ** 32 - 1), bytes: fc.uint8Array({ maxLength: 50 }) }),
   );
@@ -48,7 +48,7 @@ test('datagrams are read back as they were framed, in pieces of any size', () =>
       all.map(({ atMs, bytes }) => [atMs, [...bytes]]),
     );
   });
-  fc.assert(property, { seed: 120 });
+  await fc.assert(property, { seed: 120 });
 });
 
 test('a call of TCP is reset at its first byte, and sends no datagram', async () => {

@@ -95,7 +95,7 @@ async function watchOldImage(
 ) {
   const { name, kind } = old.datacenter;
   const isSpoke = kind === 'spoke';
-  for (const endMs = scene.stage.nowMs() + CONNECTED_MS; scene.stage.nowMs() < endMs; ) {
+  for (const endMs = scene.stage.nowMs() + CONNECTED_MS; scene.stage.nowMs() < endMs;) {
     await scene.stage.pause(SECOND_MS);
     const write =
       isSpoke && (await ask(nodeAt(scene, scene.primary), 'PUT', `/v1/kv/x?dc=${name}`));

@@ -1,6 +1,6 @@
 /** Entries are decoded from their bytes unchanged. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DirEntry } from '../../../../src/model/kv/kv.ts';
 import { entryForm } from '../../../../src/state/store/packed/entry-form.ts';
@@ -19,8 +19,8 @@ const entries: fc.Arbitrary<DirEntry> = fc.record({
   Value: fc.option(fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes))),
 });
 
-test('an entry is read as it was written, at any position', () => {
-  fc.assert(
+test('an entry is read as it was written, at any position', async () => {
+  await fc.assert(
     fc.property(entries, fc.nat(9), (entry, from) => {
       const slab = Buffer.alloc(from + entryForm.bytesMax(entry));
       const to = entryForm.put(slab, from, entry);

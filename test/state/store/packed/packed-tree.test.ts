@@ -3,7 +3,7 @@
  * unchanged, while leaves are split and merged and live rows are moved out of slabs.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PackedTree, type RowForm } from '../../../../src/state/store/packed/packed-tree.ts';
 import { SLAB_BYTES } from '../../../../src/state/store/packed/slabs.ts';
@@ -100,9 +100,9 @@ const step = fc.oneof(
   },
 );
 
-function randomly(weight: fc.Arbitrary<number>, steps: number, numRuns: number): void {
+async function randomly(weight: fc.Arbitrary<number>, steps: number, numRuns: number) {
   const steps_ = fc.array(fc.tuple(step, weight), { maxLength: steps, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps_, fc.array(key, { maxLength: 5 }), (taken, prefixes) => {
       const pair = new Pair();
       for (const [what, bytes] of taken) {
@@ -118,12 +118,12 @@ function randomly(weight: fc.Arbitrary<number>, steps: number, numRuns: number):
 }
 
 describe('a packed tree', () => {
-  it('equals the model, with small rows', () => {
-    randomly(fc.nat(50), 1000, 200);
+  it('equals the model, with small rows', async () => {
+    await randomly(fc.nat(50), 1000, 200);
   });
 
-  it('equals the model, with rows that fill slabs or have their own', () => {
-    randomly(fc.oneof(fc.nat(SLAB_BYTES / 8), fc.nat(2 * SLAB_BYTES)), 200, 50);
+  it('equals the model, with rows that fill slabs or have their own', async () => {
+    await randomly(fc.oneof(fc.nat(SLAB_BYTES / 8), fc.nat(2 * SLAB_BYTES)), 200, 50);
   });
 
   it('accepts more when all dead rows are in a slab that is full to the last byte', () => {

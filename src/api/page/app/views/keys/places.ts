@@ -18,7 +18,7 @@ export function headOf(path: string, dc: string) {
   const nameOf = (of: string) =>
     of === '' ? 'Keys' : of.slice(parentOf(of).length).replace(/(.)\/$/, '$1');
   const trail: { title: string; href: string }[] = [];
-  for (let at = path; at !== ''; ) {
+  for (let at = path; at !== '';) {
     at = parentOf(at);
     trail.unshift({ title: nameOf(at), href: keyHref(at, { dc }) });
   }

@@ -62,7 +62,7 @@ function reading(Verb: 'get' | 'get-tree', keys: readonly string[]): string {
 export async function readKeys(dc: string, keys: readonly string[]): Promise<readonly Pair[]> {
   const found: Pair[] = [];
   for (let at = 0; at < keys.length; at += OPERATIONS_MAX) {
-    for (let left = keys.slice(at, at + OPERATIONS_MAX); left.length > 0; ) {
+    for (let left = keys.slice(at, at + OPERATIONS_MAX); left.length > 0;) {
       const { pairs, missing } = await transact(dc, reading('get', left));
       found.push(...pairs);
       left = missing.length === 0 ? [] : left.filter((_, place) => !missing.includes(place));
