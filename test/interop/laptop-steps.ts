@@ -16,7 +16,8 @@ export async function offerEcho(hub: Host, port: number): Promise<void> {
     socket.on('error', () => {}).pipe(socket),
   );
   onTestFinished(() => void echo.close());
-  echo.listen(port, '127.0.0.1');
+  // Node's own backlog of 511 would drop a part of a thousand calls that arrive at once.
+  echo.listen({ port, host: '127.0.0.1', backlog: 4096 });
   await hub.output(`expose -allow=people:it wiki ${port}`);
 }
 
