@@ -54,6 +54,7 @@ export const SHARED_VALUES: Reasons = {
   Tunnel: PART_OF_PATHS,
   TunnelSession: PART_OF_PATHS,
   TunnelStream: PART_OF_PATHS,
+  Subflow: 'it belongs to one TunnelSession, and is closed by whatever closes that',
   ResumableStreams: PART_OF_PATHS,
   WindowBudget: PART_OF_PATHS,
   LaneEnd: PART_OF_PATHS,
