@@ -56,6 +56,7 @@ export interface CallSessionOptions {
 }
 
 export class CallSession implements StreamCarrier {
+  readonly readsAhead = true;
   readonly local: Endpoint;
   readonly remote: Endpoint;
   /** When bytes last arrived, by the monotonic clock. */

@@ -16,6 +16,11 @@ import { WINDOW_FIRST, type WindowBudget } from './window-budget.ts';
 const WINDOW_MAX = 8 * 1024 * 1024;
 /** A stream that takes longer for a quarter of its window is not slowed by that window. */
 const BRISK_MS = 2_000;
+/**
+ * Once its window has grown, a call takes up to so many bytes ahead of the pace. A server that has closed its
+ * socket loses what is still in it as soon as its client sends anything, such as a ping.
+ */
+const AHEAD = { bytesMax: 1024 * 1024, roomMin: WINDOW_FIRST } as const;
 
 /** `rst` cuts a stream at once. `break` resets it after the bytes that were sent, which its reader still gets. */
 export type Signal = 'none' | 'fin' | 'rst' | 'break';
@@ -30,6 +35,8 @@ export const SIGNAL_FLAGS: Readonly<Record<Signal, number>> = {
 
 /** The part of a session that its streams use. */
 export interface StreamCarrier {
+  /** Set if programs write to its streams, which then take bytes ahead of the pace. */
+  readonly readsAhead?: true;
   readonly local: Endpoint;
   readonly remote: Endpoint;
   /** When bytes last arrived, by the monotonic clock. */
@@ -123,6 +130,11 @@ export class TunnelStream implements ByteStream {
     return this.#outgoing === 'open' && this.#life === 'open' && !this.#break && !this.#lastWrites;
   }
 
+  get #takesAhead(): boolean {
+    if (!this.#carrier.readsAhead || !this.#isWritable) return false;
+    return this.#unsentBytes < AHEAD.bytesMax && this.room >= AHEAD.roomMin;
+  }
+
   listen(listener: StreamListener): void {
     this.#listener = listener;
     if (this.#break && listener.broken) soon(() => this.#listener?.broken?.());
@@ -175,7 +187,7 @@ export class TunnelStream implements ByteStream {
     this.#unsent.push(this.#keep(chunk.subarray(sent)));
     this.#countUnsent(chunk.length - sent);
     if (this.#maySend > 0) this.#carrier.wait(this);
-    return false;
+    return this.#takesAhead;
   }
 
   end(): void {
@@ -228,7 +240,9 @@ export class TunnelStream implements ByteStream {
 
   granted(bytes: number): void {
     this.#maySend += bytes;
-    if (this.#unsentBytes > 0 && this.#maySend > 0) this.#carrier.wait(this);
+    if (this.#unsentBytes === 0 || this.#maySend <= 0) return;
+    this.#carrier.wait(this);
+    if (this.#takesAhead) this.#listener?.drain?.();
   }
 
   /** Whether the peer may send this many more bytes. */

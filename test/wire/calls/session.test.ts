@@ -50,6 +50,20 @@ test('a slow reader gets all bytes of a finished call after its connection has e
   expect([bytes, seen, windows.heldBytes]).toEqual([100_000, ['end', undefined], 0]);
 });
 
+test('a call whose window has grown takes a megabyte ahead of the pace', () => {
+  const call = sessions().dialer.open() as TunnelStream;
+  const chunk = new Uint8Array(100_000);
+  const flood = (): void => {
+    while (call.write(chunk));
+  };
+  call.listen({ data: () => {}, drain: flood });
+  flood();
+  expect(call.bufferedBytes).toBeLessThanOrEqual(chunk.length);
+  call.granted(4_000_000);
+  expect(call.bufferedBytes).toBeGreaterThan(800_000);
+  expect(call.bufferedBytes).toBeLessThan(1_200_000);
+});
+
 test('an open but silent call costs no byte, also after a transfer', async () => {
   const { clock, ends, dialer, opened } = sessions();
   const call = dialer.open() as TunnelStream;
