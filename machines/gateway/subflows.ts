@@ -9,7 +9,7 @@ import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
 import { SUBFLOWS_MAX } from '../../src/wire/tunnel/limits.ts';
 
 const FIRST_WIDTH = 4;
-/** One loss can be chance, and a subflow costs a handshake. */
+/** How long the chart waits for a second loss. A single one may be random, and a subflow costs a handshake. */
 const SECOND_SIGN_MS = 5 * SECOND_MS;
 /** Dials that have had this long without success are repeated. */
 const DIAL_MS = 5 * SECOND_MS;
