@@ -1,7 +1,7 @@
 /** Goal: the checks of one write share one decoded entry, and never get that of another. */
 
 import { expect, it } from 'vitest';
-import { decodedEntryBody } from '../../src/model/config-entry/decoded.ts';
+import { decodedEntryBody, hasUnknownField } from '../../src/model/config-entry/decoded.ts';
 import { ServiceIntentions } from '../../src/model/intention/intention.ts';
 import { MalformedError } from '../../src/wire/msgpack/reader.ts';
 import { encode, str, struct } from '../../src/wire/msgpack/schema.ts';
@@ -11,6 +11,20 @@ const bodyOf = (Name: string) => encode(ServiceIntentions, ServiceIntentions.of(
 it('decodes a body once while no other is read', () => {
   const body = bodyOf('web');
   expect(decodedEntryBody(ServiceIntentions, body)).toBe(decodedEntryBody(ServiceIntentions, body));
+});
+
+it('does not decode a copy of that body again', () => {
+  const body = bodyOf('web');
+  const first = decodedEntryBody(ServiceIntentions, body);
+  expect(decodedEntryBody(ServiceIntentions, Uint8Array.from(body))).toBe(first);
+});
+
+it('finds an unknown field, and keeps it out of the shared entry', () => {
+  const [Known, Later] = [struct({ Name: str }), struct({ Name: str, Zone: str })];
+  expect(hasUnknownField(Known, encode(Later, { Name: 'web', Zone: '' }))).toBe(false);
+  const body = encode(Later, { Name: 'web', Zone: 'east' });
+  expect(hasUnknownField(Known, body)).toBe(true);
+  expect(decodedEntryBody(Known, body)).toEqual({ Name: 'web' });
 });
 
 it('remembers the last body only', () => {

@@ -137,8 +137,13 @@ export async function recordWithdrawals(
   entries: readonly Withdrawal[],
 ): Promise<readonly Withdrawal[]> {
   const later = listLater(reader, entries);
-  await writeAll(toBundles(later), (one) => writeRecord(raftApply, rowOfStored(one), one));
+  await writeEntries(raftApply, later);
   return later;
+}
+
+/** For entries that were made from the ledger's own, and so are later than those. */
+export function writeEntries(raftApply: WriteCommand, entries: readonly Withdrawal[]) {
+  return writeAll(toBundles(entries), (one) => writeRecord(raftApply, rowOfStored(one), one));
 }
 
 /**

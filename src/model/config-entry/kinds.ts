@@ -20,7 +20,7 @@ import { isDefaultTenancy } from '../json/default-tenancy.ts';
 import { INTERNAL_FIELDS, isMap, laterPaths, saysNothing } from '../later-fields.ts';
 import type { Limited } from '../limits/limit.ts';
 import { type ConfigEntryRow, configEntryRow, EXPORTED_SERVICES, MESH } from './config-entry.ts';
-import { decodedEntryBody } from './decoded.ts';
+import { decodedEntryBody, hasUnknownField } from './decoded.ts';
 import { ProxyDefaultsEntry, ServiceDefaultsEntry } from './defaults.ts';
 import { proxyDefaultsViolation, serviceDefaultsViolation } from './defaults-rules.ts';
 import { EDGE_KINDS } from './edge.ts';
@@ -70,13 +70,12 @@ function kind<Entry extends AnyEntry>(
     return { ok: true, body: encode(codec, entry) };
   };
   const unknown = (body: Uint8Array): readonly string[] => {
+    if (EDGE_KINDS.has(Kind)) return laterPaths(decodedEntryBody(codec, body));
+    // Nearly every entry ends here. Finding the paths costs several times as much.
+    if (!hasUnknownField(codec, body)) return [];
     const entry = decodedEntryBody(codec, body);
-    if (EDGE_KINDS.has(Kind)) return laterPaths(entry);
-    const written = encode(codec, entry);
     const kept = Kind === 'service-intentions' ? laterPaths(entry) : [];
-    // Each entry that a server of this release has prepared ends here.
-    if (Buffer.compare(written, body) === 0) return kept;
-    const known = new MsgpackReader(written).any();
+    const known = new MsgpackReader(encode(codec, entry)).any();
     return [...unknownSettings(new MsgpackReader(body).any(), known), ...kept];
   };
   return [Kind, { record: codec, prepare, unknown }];

@@ -1,6 +1,7 @@
 /** Names the part of Consul that a kind or setting belongs to, where mobius lacks that part. */
 
 import type { MsgpackAny } from '../../wire/msgpack/reader.ts';
+import { any, struct } from '../../wire/msgpack/schema.ts';
 import { saysNothing } from '../later-fields.ts';
 
 const THROUGH_CONSUL = 'for proxies of Consul, write the entry through an agent of Consul';
@@ -28,6 +29,9 @@ export function invalidKey(path: string): string {
     : REASONS.get(name);
   return `invalid config key ${JSON.stringify(path)}${reason === undefined ? '' : `, ${reason}`}`;
 }
+
+/** The fields of an entry that `lackedSettings` reads. */
+export const LackedFields = struct({ EnvoyExtensions: any });
 
 /** Why mobius does not write an entry with these fields itself, one text for each setting. */
 export function lackedSettings(entry: Readonly<Record<string, MsgpackAny>>): readonly string[] {

@@ -1,13 +1,13 @@
 /** Brings config entries from clients into their stored form, and rejects invalid ones. */
 
 import { joinedErrors } from '../../base/errors/joined.ts';
-import { type ConfigEntryRow, configEntryFields } from '../../model/config-entry/config-entry.ts';
+import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
 import { decodedEntryBody } from '../../model/config-entry/decoded.ts';
 import { gatewayModeViolation } from '../../model/config-entry/defaults-rules.ts';
 import { EDGE_KINDS } from '../../model/config-entry/edge.ts';
 import { JWT_PROVIDER, JwtProviderEntry } from '../../model/config-entry/jwt-provider.ts';
 import { laterSettings } from '../../model/config-entry/kinds.ts';
-import { invalidKey, lackedSettings } from '../../model/config-entry/lacks.ts';
+import { invalidKey, LackedFields, lackedSettings } from '../../model/config-entry/lacks.ts';
 import {
   type MeshFeature,
   olderServersViolation,
@@ -65,8 +65,10 @@ export function requirePeersKnown(
 
 /** Only agents of Consul send such entries: the API of mobius refuses them. */
 export function warnOfForeign({ log }: ConfigWriteDeps, row: ConfigEntryRow): void {
-  const isEdge = EDGE_KINDS.has(row.Kind);
-  if ((isEdge ? laterSettings(row) : lackedSettings(configEntryFields(row))).length === 0) return;
+  const foreign = EDGE_KINDS.has(row.Kind)
+    ? laterSettings(row)
+    : lackedSettings(decodedEntryBody(LackedFields, row.body));
+  if (foreign.length === 0) return;
   const text = 'config entry is stored, but takes full effect only on agents of Consul';
   log.warn(text, { kind: row.Kind, name: row.Name });
 }

@@ -111,25 +111,28 @@ const ENTRIES: RuleTable<ConfigEntryRow> = {
   isShared,
   withdraws(before, after) {
     if ((before ?? after)?.Kind !== SERVICE_INTENTIONS) return false;
-    const [earlier, later] = [readRules(before), readRules(after)];
-    return (
-      [...earlier].some(([rule, action]) => action !== 'deny' && !later.has(rule)) ||
-      [...later].some(([rule, action]) => action !== 'allow' && !earlier.has(rule))
-    );
+    const [earlier, later] = [readEntry(before), readEntry(after)];
+    return hasRuleOfItsOwn(earlier, later, 'deny') || hasRuleOfItsOwn(later, earlier, 'allow');
   },
 };
 
-/** Each intention of an entry as a text, with its action. That is empty for one with permissions. */
-function readRules(row: ConfigEntryRow | undefined): ReadonlyMap<string, string> {
-  const { Sources, JWT } = row
-    ? decodedEntryBody(ServiceIntentions, row.body)
-    : ServiceIntentions.zero();
-  return new Map(
-    (Sources ?? []).map(({ Name, Peer, Action, Permissions }) => [
-      JSON.stringify([Name, Peer, Action, Permissions, JWT]),
-      Action,
-    ]),
-  );
+function readEntry(row: ConfigEntryRow | undefined): ServiceIntentions {
+  return row ? decodedEntryBody(ServiceIntentions, row.body) : ServiceIntentions.zero();
+}
+
+/** Whether `one` has an intention that `other` lacks. Those with the action `except` do not count. */
+function hasRuleOfItsOwn(one: ServiceIntentions, other: ServiceIntentions, except: string) {
+  const counted = ({ Sources, JWT }: ServiceIntentions) =>
+    Iterator.from(Sources ?? [])
+      .filter(({ Action }) => Action !== except)
+      .map(({ Name, Peer, Action, Permissions }) =>
+        JSON.stringify([Name, Peer, Action, Permissions, JWT]),
+      );
+  let others: ReadonlySet<string> | undefined;
+  return counted(one).some((rule) => {
+    others ??= new Set(counted(other));
+    return !others.has(rule);
+  });
 }
 
 const RECORD = {

@@ -11,11 +11,7 @@ import { WorkQueue } from '../../../base/work-queue.ts';
 import { datacenterOfToken } from '../../../federation/joining/access.ts';
 import { holderOf } from '../../../federation/members/holders.ts';
 import { readInventory } from '../../../federation/sites/fleet.ts';
-import {
-  countEntries,
-  entryFinder,
-  recordWithdrawals,
-} from '../../../federation/withdrawals/ledger.ts';
+import { countEntries, entryFinder, writeEntries } from '../../../federation/withdrawals/ledger.ts';
 import type {
   ACLAuthMethodBatchSetRequest,
   ACLBindingRuleBatchDeleteRequest,
@@ -216,7 +212,7 @@ export function recordingWithdrawals(deps: RecordingDeps, raftApply: RaftApply):
       const stored = steps.run(async () => {
         waiting = undefined;
         const changes = lists.flatMap((one) => one());
-        await recordWithdrawals(raftApply, deps.store.view(), makeEntries(deps, changes));
+        await writeEntries(raftApply, makeEntries(deps, changes));
       });
       waiting = { lists, stored };
     }

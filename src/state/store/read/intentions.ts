@@ -5,6 +5,7 @@
  */
 
 import type { ConfigEntryRow } from '../../../model/config-entry/config-entry.ts';
+import { decodedEntryBody } from '../../../model/config-entry/decoded.ts';
 import { intentionFor } from '../../../model/intention/enforced.ts';
 import { intentionHash } from '../../../model/intention/hash.ts';
 import {
@@ -14,7 +15,6 @@ import {
 } from '../../../model/intention/intention.ts';
 import { ANY_SERVICE } from '../../../model/intention/rules.ts';
 import type { LaterFields } from '../../../model/later-fields.ts';
-import { decode } from '../../../wire/msgpack/schema.ts';
 import { ZERO_TIME } from '../../../wire/msgpack/time.ts';
 import type { Indexed } from '../blocking-query.ts';
 import { maxIndex } from '../index-rows.ts';
@@ -124,7 +124,7 @@ export function serviceIntentions(
 
 function entryOf(row: ConfigEntryRow): ServiceIntentions {
   const { Name, CreateIndex, ModifyIndex } = row;
-  return { ...decode(ServiceIntentions, row.body), Name, CreateIndex, ModifyIndex };
+  return { ...decodedEntryBody(ServiceIntentions, row.body), Name, CreateIndex, ModifyIndex };
 }
 
 /** An entry is decoded once, since one destination may have thousands of sources. */
