@@ -40,6 +40,7 @@ function viewOf(snapshot: Snapshot): PoolView {
   return {
     shares: isOffering || snapshot.matches({ open: { sharing: 'retrying' } }),
     searches: snapshot.matches({ open: { search: 'searching' } }),
+    replaces: snapshot.matches({ open: { renewal: 'replacing' } }),
     wasDeclined: refusals > 0,
     isWorthKeeping: refusals > 0 && !isOffering,
     count,

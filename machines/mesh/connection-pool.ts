@@ -1,6 +1,7 @@
 /**
  * The pauses of one pool of shared connections, at the caller's sidecar. It decides when calls dial
- * connections of their own, and when they stop dialing in search of further instances behind a gateway.
+ * connections of their own, when they stop dialing in search of further instances behind a gateway, and
+ * when they keep an old connection because its replacement has failed.
  *
  * Only calls dial, so the end of a pause starts nothing. It changes what the next call does.
  */
@@ -14,6 +15,8 @@ const DECLINED_MS = [SECOND_MS, MINUTE_MS] as const;
 const CROWDED_MS = MINUTE_MS;
 /** The same after a round of dials that found only known instances, as with a subset. */
 const UNFOUND_MS = [10 * SECOND_MS, 30 * MINUTE_MS] as const;
+/** After the dial of a replacement has failed, calls take the old connection for so long. */
+const KEEP_OLD_MS = MINUTE_MS;
 
 interface ConnectionPoolContext {
   /** The declined offers since the pool last had a connection to each instance. */
@@ -46,6 +49,7 @@ const s = setup({
     unfound: ({ context: { misses, count } }) =>
       doubledPauseMs(roundsOf(misses, count), ...UNFOUND_MS),
     failed: UNFOUND_MS[0],
+    kept: KEEP_OLD_MS,
   },
 });
 
@@ -121,6 +125,19 @@ export const connectionPoolMachine = s.createMachine({
               description: 'A dial has failed, so the known instances take all calls.',
               tags: 'trouble',
               after: { failed: 'searching' },
+            },
+          },
+        },
+        renewal: {
+          description: 'Decides whether calls dial to replace an old or slow connection.',
+          initial: 'replacing',
+          on: { 'replacement.failed': '.keeping' },
+          states: {
+            replacing: { description: 'A call dials a replacement when one is due.' },
+            keeping: {
+              description: 'A replacement has failed, so calls take the old connection.',
+              tags: 'routine',
+              after: { kept: 'replacing' },
             },
           },
         },

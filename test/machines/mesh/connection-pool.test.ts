@@ -14,6 +14,7 @@ const EVENTS: readonly PoolEvent[] = [
   { type: 'instance.greeted', isKnown: false, isComplete: true },
   { type: 'instances.counted', count: 2 },
   { type: 'search.failed' },
+  { type: 'replacement.failed' },
   { type: 'close' },
 ];
 
@@ -27,6 +28,7 @@ test('a pool pauses only for a reason', () => {
         snapshot.matches({ open }) && !before.matches({ open });
       if (enters({ sharing: 'declined' })) expect(event.type).toBe('offer.declined');
       if (enters({ search: 'unfound' })) expect(event).toEqual(MISS);
+      if (enters({ renewal: 'keeping' })) expect(event.type).toBe('replacement.failed');
       // The dials of one burst count as one refusal.
       if (before.matches({ open: { sharing: 'declined' } }))
         expect(snapshot.context.refusals).toBeLessThanOrEqual(before.context.refusals);
@@ -50,4 +52,5 @@ test('the pauses double up to their limits', () => {
     Array.from({ length: count }, () => secondsOfPause(events));
   expect(repeat(9, [MISS, MISS, MISS, MISS])).toEqual([10, 20, 40, 80, 160, 320, 640, 1280, 1800]);
   expect(repeat(8, [{ type: 'offer.declined' }])).toEqual([1, 2, 4, 8, 16, 32, 60, 60]);
+  expect(repeat(2, [{ type: 'replacement.failed' }])).toEqual([60, 60]);
 });

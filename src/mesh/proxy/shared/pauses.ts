@@ -17,6 +17,8 @@ export type PoolEvent =
   | { readonly type: 'instances.counted'; readonly count: number }
   /** A dial has failed, and a known instance has taken its call. */
   | { readonly type: 'search.failed' }
+  /** The dial for a connection that was to replace an old one has failed. */
+  | { readonly type: 'replacement.failed' }
   | { readonly type: 'close' };
 
 export interface PoolView {
@@ -24,6 +26,8 @@ export interface PoolView {
   readonly shares: boolean;
   /** Whether the turn of an instance without a connection is a dial. */
   readonly searches: boolean;
+  /** Whether a call may dial to replace an old connection. */
+  readonly replaces: boolean;
   /** Whether an offer was declined since the pool last had a connection to each instance. */
   readonly wasDeclined: boolean;
   /** Whether a new pool in its place would soon repeat an offer that was declined. */

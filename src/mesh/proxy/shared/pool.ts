@@ -31,8 +31,6 @@ const FOLLOW_MS = 2 * SECOND_MS;
 const DIALS_MAX = 8;
 /** The most dials in search of the process of a silent connection. */
 const SEARCHES_MAX = 6;
-/** After the dial of a replacement has failed, calls take the old connection for so long. */
-const KEEP_OLD_MS = 60 * SECOND_MS;
 
 /** After a pause of this length, a call first waits for a ping: on a near connection, and on a far one. */
 const PAUSE_MS = { near: 100, far: 10 * SECOND_MS } as const;
@@ -89,7 +87,6 @@ export class ConnectionPool {
   readonly #flights = new Set<Flight>();
   readonly #detours = new Detours();
   #turn: number;
-  #keepsOldUntilMs = -Infinity;
 
   /** `turn` differs between callers, so that their first calls do not all go the same way. */
   constructor(deps: PoolDeps, turn: number) {
@@ -229,7 +226,7 @@ export class ConnectionPool {
   /** Whether a new connection may find a better path. */
   #isToReplace(connection: DialedConnection): boolean {
     // A full line would delay the call for its handshake, and says nothing of the path.
-    if (connection.slackMs > 0 || this.#nowMs < this.#keepsOldUntilMs) return false;
+    if (connection.slackMs > 0 || !this.#deps.pauses.view.replaces) return false;
     this.#observeRoundTrips();
     return connection.intake === 'aged' || this.#detours.isDue(connection, this.#nowMs);
   }
@@ -325,7 +322,7 @@ export class ConnectionPool {
 
   async #replace(aged: DialedConnection, dialing: Dialing) {
     const outcome = await this.#dial(dialing);
-    if (Array.isArray(outcome)) this.#keepsOldUntilMs = this.#nowMs + KEEP_OLD_MS;
+    if (Array.isArray(outcome)) this.#deps.pauses.tell({ type: 'replacement.failed' });
     else aged.retire('it is old');
     return this.#orUsable(outcome);
   }
