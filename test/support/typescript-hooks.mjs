@@ -6,35 +6,31 @@
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isMainThread } from 'node:worker_threads';
-import { transform } from 'esbuild';
+import { transformSync } from 'esbuild';
 
 /** Translating the sources would take most of the time of a run of one file. */
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/typescript/', import.meta.url));
 
 const TESTS = fileURLToPath(new URL('..', import.meta.url));
 
-// Node loads this file a second time, in the thread that runs the hooks.
-if (isMainThread) {
-  mkdirSync(CACHE, { recursive: true });
-  register(import.meta.url);
-}
+mkdirSync(CACHE, { recursive: true });
+registerHooks({ load });
 
-export async function load(url, context, loadOtherwise) {
+function load(url, context, loadOtherwise) {
   if (!new URL(url).pathname.endsWith('.ts')) return loadOtherwise(url, context);
   const path = fileURLToPath(url);
-  const code = await translate(path);
+  const code = translate(path);
   // The entry of a program imports other programs, which would start at once.
   const isLibrary = !path.startsWith(TESTS) && !path.endsWith('main.ts');
   return { format: 'module', source: isLibrary ? hoistImports(code) : code, shortCircuit: true };
 }
 
 /**
- * Loads at once what a source would load when it is first needed. Each `import()` asks this thread,
- * even for a loaded module, and minutes of simulated time would pass meanwhile.
+ * Loads at once what a source would load when it is first needed. An `import()` takes real time, and
+ * minutes of simulated time could pass meanwhile.
  */
 function hoistImports(code) {
   const imports = [];
@@ -46,7 +42,7 @@ function hoistImports(code) {
   return rest + imports.join('');
 }
 
-async function translate(path) {
+function translate(path) {
   const source = readFileSync(path, 'utf8');
   const options = {
     loader: 'ts',
@@ -58,7 +54,7 @@ async function translate(path) {
   const key = createHash('sha256').update(JSON.stringify(options)).update(source).digest('hex');
   const cached = CACHE + key;
   if (existsSync(cached)) return readFileSync(cached, 'utf8');
-  const { code } = await transform(source, options);
+  const { code } = transformSync(source, options);
   // Another worker must never read half a file.
   writeFileSync(`${cached}.${process.pid}`, code);
   renameSync(`${cached}.${process.pid}`, cached);
