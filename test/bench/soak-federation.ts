@@ -1,0 +1,149 @@
+/**
+ * A hub of three servers, a spoke and ten sites run for hours under steady calls. Each place calls the hub
+ * once a second, the hub calls each place, and every way keeps one call open for the whole time. Each
+ * minute a guest logs in for two minutes, and a right is given and withdrawn. The nodes' certificates last
+ * five minutes, and their logs and records are kept small, so that all of these turn over.
+ *
+ *     npm run bench -- soak-federation [--minutes 120] [--sites 10]
+ *
+ * The exit code is 1 after a failed call, or if a figure's peak in the last third of the time is a tenth
+ * above that of the second third. In the first third, caches and logs reach their size.
+ */
+
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import { parseArgs } from 'node:util';
+import { MINUTE_MS, SECOND_MS } from '../../src/base/time.ts';
+import { setup as build } from '../interop/build.ts';
+import { isEchoed } from '../interop/laptop-steps.ts';
+import { pause, temporaryFolder, until } from '../interop/program.ts';
+import { type Host, Hosts, READY_MS } from '../interop/started-nodes.ts';
+import { type Gauges, readGauges } from './soak-federation/gauges.ts';
+import { type SoakedNode, startNodes } from './soak-federation/nodes.ts';
+
+const [SERVICE_PORT, FIRST_PORT, FIRST_GUEST_PORT] = [19_100, 19_101, 19_200];
+/** Guests overlap, and take these many ports and names in rotation. */
+const GUESTS = 4;
+const SAMPLES = 12;
+const GROWTH_MAX = 1.1;
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '120' },
+    sites: { type: 'string', default: '10' },
+  },
+});
+const hosts = new Hosts();
+const folder = temporaryFolder();
+const service = createServer({ allowHalfOpen: true }, (socket) =>
+  socket.on('error', () => {}).pipe(socket),
+);
+const counts = { calls: 0, logins: 0, failures: 0 };
+
+function noteFailure(what: unknown): void {
+  counts.failures += 1;
+  console.error(`${new Date().toISOString()} ${what}`);
+}
+
+interface Way {
+  readonly title: string;
+  readonly port: number;
+  readonly standing: Socket;
+}
+
+async function openWay(from: Host, target: string, title: string, port: number): Promise<Way> {
+  await from.output(`reach -as=till ${target} ${port}`);
+  await until(`a call of ${title}`, READY_MS, () => isEchoed(port));
+  const standing = connect(port, '127.0.0.1').on('error', () => {});
+  standing.resume().once('close', () => noteFailure(`the open call of ${title} has ended`));
+  return { title, port, standing };
+}
+
+async function openWays(hub: Host, nodes: readonly SoakedNode[]): Promise<readonly Way[]> {
+  const places = nodes.filter(({ kind }) => kind !== 'hub');
+  const callers = places.map(({ kind, name }) => `-allow=till${kind === 'site' ? `@${name}` : ''}`);
+  await hub.output(`expose ${callers.join(' ')} -allow=people:it stock ${SERVICE_PORT}`);
+  const ways: Way[] = [];
+  for (const { kind, name, host } of places) {
+    await host.output(`expose -allow=till${kind === 'site' ? '@hub' : ''} printer ${SERVICE_PORT}`);
+    ways.push(await openWay(host, 'stock.hub', `${name} to the hub`, FIRST_PORT + ways.length));
+    ways.push(
+      await openWay(hub, `printer.${name}`, `the hub to ${name}`, FIRST_PORT + ways.length),
+    );
+  }
+  return ways;
+}
+
+async function call({ title, port, standing }: Way): Promise<void> {
+  counts.calls += 1;
+  standing.write('ping');
+  if (!(await isEchoed(port))) noteFailure(`a new call of ${title} has failed`);
+}
+
+/** The guest's `reach` ends by itself with the session. */
+async function admitGuest(hub: Host, number: number): Promise<void> {
+  const port = FIRST_GUEST_PORT + (number % GUESTS);
+  const laptop = hosts.host(`laptop-${number}`, ['env', 'MOBIUS_LOGIN_DIR=state']);
+  const invited = await hub.output(`people invite -json -for=2m -group=it guest-${number}`);
+  await laptop.output(`login ${JSON.parse(invited).Line}`);
+  laptop.background(`reach stock ${port}`);
+  await until(`a call of guest ${number}`, MINUTE_MS, () => isEchoed(port));
+  counts.logins += 1;
+}
+
+async function withdrawRight(hub: Host, number: number): Promise<void> {
+  const pair = `visitor-${number % GUESTS} stock`;
+  await hub.output(`intention create ${pair}`);
+  await hub.output(`intention delete ${pair}`);
+}
+
+/** Prints the samples, and returns the titles of the figures that still grow. */
+function report(samples: readonly Gauges[]): readonly string[] {
+  const minutes = samples.map((_, at) => Math.round(((at + 1) * Number(values.minutes)) / SAMPLES));
+  console.log(`| After so many minutes | ${minutes.join(' | ')} |`);
+  console.log(`| --- |${' ---: |'.repeat(SAMPLES)}`);
+  return [...(samples[0]?.keys() ?? [])].filter((title) => {
+    const figures = samples.map((one) => one.get(title) ?? Number.NaN);
+    console.log(`| ${title} | ${figures.map((one) => Number(one.toPrecision(3))).join(' | ')} |`);
+    const peakOf = (third: number): number =>
+      Math.max(...figures.slice((third * SAMPLES) / 3, ((third + 1) * SAMPLES) / 3));
+    return !(peakOf(2) <= GROWTH_MAX * peakOf(1));
+  });
+}
+
+async function soak(): Promise<boolean> {
+  await once(service.listen(SERVICE_PORT, '127.0.0.1'), 'listening');
+  const { hub, nodes } = await startNodes(hosts, folder.path, Number(values.sites));
+  const ways = await openWays(hub, nodes);
+  let minute = 0;
+  const timers = [
+    setInterval(() => ways.forEach(call), SECOND_MS),
+    setInterval(() => {
+      minute += 1;
+      for (const step of [admitGuest, withdrawRight]) step(hub, minute).catch(noteFailure);
+    }, MINUTE_MS),
+  ];
+  const [samples, beganMs] = [[] as Gauges[], performance.now()];
+  while (samples.length < SAMPLES) {
+    const dueMs = ((samples.length + 1) * Number(values.minutes) * MINUTE_MS) / SAMPLES;
+    await pause(Math.max(beganMs + dueMs - performance.now(), 0));
+    const gauges = await readGauges(hub, nodes, folder.path);
+    samples.push(gauges);
+    console.error(`sample ${samples.length}: ${gauges.values().map(Math.round).toArray()}`);
+  }
+  timers.forEach(clearInterval);
+  for (const { standing } of ways) standing.removeAllListeners('close').destroy();
+  const growing = report(samples);
+  console.log(`\n${counts.calls} calls, ${counts.logins} logins, ${counts.failures} failures`);
+  for (const title of growing) console.log(`Still growing: ${title}`);
+  return growing.length + counts.failures === 0;
+}
+
+build();
+try {
+  process.exitCode = (await soak()) ? 0 : 1;
+} finally {
+  service.close();
+  await hosts.close();
+  folder.remove();
+}
