@@ -10,8 +10,7 @@ import { npmPackages } from '../interop/peers/find.ts';
 import { digest, keep, keptPath, readKept, textOf } from './kept.ts';
 
 const PACKAGE = '@stryker-mutator/instrumenter';
-/** The last release that runs on Node 20. */
-const VERSION = '9.6.1';
+const VERSION = '10.3.0';
 
 export interface Mutant {
   /** Stays the same when lines move, and changes with the text of the mutant's own lines. */

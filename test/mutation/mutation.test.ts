@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { coverageOf, type TestFile } from './coverage.ts';
 import { Judge } from './judge.ts';
+import { textOf } from './kept.ts';
 import { type Mutant, mutantsOf, withOurSwitches } from './mutants.ts';
 import type { Outcome, Request } from './protocol.ts';
 import { parseReasons } from './reasons.ts';
@@ -110,6 +111,10 @@ test('a printed survivor with a sentence is a reason', () => {
     { id: MUTANT.id, file: 'src/a.ts' },
   ]);
   expect(() => parseReasons(line)).toThrow('needs mutants and a reason');
+});
+
+test('the committed reasons can be read', () => {
+  expect(parseReasons(textOf('test/mutation/reasons.txt')).length).toBeGreaterThan(0);
 });
 
 test('unreached and unfinished mutants lower the score, explained and unloadable ones do not count', () => {
