@@ -1,6 +1,6 @@
 /**
- * Abort signals for waits that come in thousands. Node 20 gives each of its own signals three new
- * hidden classes, which only a full garbage collection frees, and which make each use of it slow.
+ * Abort signals for waits that come in thousands. One of Node's own takes three times as long
+ * to make, listen to and abort.
  */
 
 type Listener = (event: Event) => void;

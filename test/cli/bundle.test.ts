@@ -1,5 +1,5 @@
-// From its second start on the program runs from cached compiled code, in which Node 20 does not
-// support import(): modules that are loaded later must be part of the bundle, or loaded by require.
+// From its second start on the program runs from cached compiled code, which is run
+// without a loader for import(): modules that are loaded later must be part of the bundle, or loaded by require.
 
 import { spawnSync } from 'node:child_process';
 import {

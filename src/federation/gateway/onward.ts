@@ -297,8 +297,6 @@ async function dial(
     const { loopback, paths } = options;
     const { network } = route.datacenter !== undefined && paths !== undefined ? paths : options;
     const from = loopback !== undefined && isIpv4Loopback(host) ? { sourceAddress: loopback } : {};
-    // The spread comes last, because Node 20 makes a new hidden class each time that a literal
-    // begins with a spread and grows.
     return await network.connectTcp({
       host,
       port,

@@ -5,7 +5,7 @@
  *     server:  SETTINGS, HEADERS of interim answers…, HEADERS, DATA…, HEADERS of trailers
  *
  * Node's client is not used. It refuses requests and answers that Consul accepts, such as an `Upgrade`
- * header that a proxy has passed on, and on Node 20 such an answer can abort the process.
+ * header that a proxy has passed on.
  */
 
 import { STATUS_CODES } from 'node:http';

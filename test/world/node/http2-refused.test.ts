@@ -36,6 +36,5 @@ it('survives a garbage collection right after a refused answer', async () => {
     collector()();
     await setImmediate();
   }
-  // Node 20 and Node 26 have different words for this error.
   for (const outcome of outcomes) expect(outcome).toMatch(/PROTOCOL_ERROR|Protocol error/);
 });
