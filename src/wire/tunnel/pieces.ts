@@ -75,7 +75,7 @@ export class PieceOrder {
     this.#deliver = deliver;
   }
 
-  /** Returns false if the sender has gone further ahead than it may, or the process has no room for that. */
+  /** Returns false if the sender has gone further ahead than it may. It cannot know how full the budget is. */
   take({ number, payload }: ArrivingPiece): boolean {
     if (number < this.next || this.#early.has(number)) return true;
     // Signals do not wait for room, so the limits have a margin.
@@ -88,8 +88,7 @@ export class PieceOrder {
       const data = due.subarray(INNER_BYTES);
       this.#deliver({ streamId: due.readUInt32BE(), flags: due.readUInt8(4), data });
     }
-    if (this.#earlyBytes === 0) return true;
-    return this.#earlyBytes <= 1.1 * KEPT_MAX.bytes && !this.#windows.isOverdrawn;
+    return this.#earlyBytes <= 1.1 * KEPT_MAX.bytes;
   }
 
   close(): void {
