@@ -119,6 +119,7 @@ export class Subflows<One extends SpreadTunnel = Tunnel> {
           else tunnel.session.send({ type: 'subflows', count });
         },
         announceSpreading: () => log.debug('spreads a transfer on a lossy line', { datacenter }),
+        announceOverrun: () => log.debug('gives up subflows that only add loss', { datacenter }),
         announceUnavailable: () => log.debug('gets no subflow for a lossy line', { datacenter }),
       },
     });

@@ -2,6 +2,7 @@
  * Decides over how many subflows one end of a tunnel spreads its transfers. It starts with the first sign
  * that loss holds a transfer back, and ends with that transfer. Each further sign adds a subflow, and each
  * sign of a queue takes some away: the line is full then, and other programs need their share of it.
+ * If the subflows themselves cause the loss, it gives up all of them.
  */
 
 import { setup } from 'xstate';
@@ -15,11 +16,16 @@ const SECOND_SIGN_MS = 5 * SECOND_MS;
 const DIAL_MS = 5 * SECOND_MS;
 const OPENING_MS = 15 * SECOND_MS;
 const YIELDING_MS = 10 * SECOND_MS;
+/** Each further trial slows a transfer down for about ten seconds. */
+const OVERRUN_MS = 3 * MINUTE_MS;
 const UNAVAILABLE_MS = 5 * MINUTE_MS;
 
 export type SubflowsEvent =
   /** `open` counts the subflows that work. */
-  | { readonly type: 'line.lossy' | 'line.queued' | 'line.clear'; readonly open: number }
+  | {
+      readonly type: 'line.lossy' | 'line.queued' | 'line.overrun' | 'line.clear';
+      readonly open: number;
+    }
   | { readonly type: 'transfer.ended' }
   | { readonly type: 'tunnel.closed' };
 
@@ -35,6 +41,7 @@ const s = setup({
     /** Has the dialer of the tunnel open subflows until there are so many. */
     ask: (_, _params: { readonly width: number }) => {},
     announceSpreading: () => {},
+    announceOverrun: () => {},
     announceUnavailable: () => {},
   },
   guards: {
@@ -47,6 +54,7 @@ const s = setup({
     dial: DIAL_MS,
     opening: OPENING_MS,
     yielding: YIELDING_MS,
+    overrun: OVERRUN_MS,
     unavailable: UNAVAILABLE_MS,
   },
 });
@@ -76,6 +84,7 @@ export const subflowsMachine = s.createMachine({
       exit: { type: 'use', params: { width: 0 } },
       on: {
         'line.queued': [{ guard: 'isNarrowest', target: 'yielding' }, { actions: [narrow, use] }],
+        'line.overrun': 'overrun',
         'transfer.ended': 'ended',
       },
       initial: 'opening',
@@ -109,6 +118,12 @@ export const subflowsMachine = s.createMachine({
       description:
         'Even one connection fills the line, so transfers stay in the tunnel for a while.',
       after: { yielding: 'ended' },
+    },
+    overrun: {
+      description:
+        'Subflows have only added loss, as behind a policer, so transfers stay in the tunnel.',
+      entry: 'announceOverrun',
+      after: { overrun: 'ended' },
     },
     unavailable: {
       description:

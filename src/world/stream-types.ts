@@ -81,8 +81,10 @@ export interface Congestion {
   /** The smoothed round trip, in which retransmissions do not count, and the lowest one. */
   readonly roundTripMs: number;
   readonly lowestRoundTripMs: number;
-  /** The packets that were sent again since the connection has opened. */
+  /** Since the connection has opened: the packets with data, those of them that were repeats, and the bytes that have arrived. */
+  readonly sentPackets: number;
   readonly retransmissions: number;
+  readonly deliveredBytes: number;
   /** Whether each loss shrinks the window, as with cubic and not with bbr. */
   readonly yieldsToLoss: boolean;
 }

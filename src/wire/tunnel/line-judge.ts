@@ -4,6 +4,7 @@
  */
 
 import type { ByteStream, Congestion } from '../../world/world.ts';
+import { Overrun, type Progress } from './overrun.ts';
 
 /** A quarter of the round trip counts as a queue. Delayed acknowledgements alone add up to `min`. */
 const QUEUE_MS = { share: 1 / 4, min: 20, max: 30 } as const;
@@ -13,10 +14,12 @@ const QUEUE_LOOKS = 3;
 const ROUND_TRIP_MIN_MS = 10;
 const WINDOW_BYTES_MAX = 128 * 1024;
 
-export type LineVerdict = 'lossy' | 'queued' | 'clear';
+/** `overrun`: the line is full although it shows no queue, as `overrun.ts` explains. */
+export type LineVerdict = 'lossy' | 'queued' | 'overrun' | 'clear';
 
 export class LineJudge {
-  readonly #retransmissions = new WeakMap<ByteStream, number>();
+  readonly #former = new WeakMap<ByteStream, Congestion>();
+  readonly #overrun = new Overrun();
   /** Whether a packet was lost since the last verdict that was not `clear`. */
   #hasLost = false;
   #queuedLooks = 0;
@@ -29,7 +32,7 @@ export class LineJudge {
 
   /** Losses before a pause say nothing about the next transfer. */
   forget(tunnel: ByteStream): void {
-    this.#retransmissions.delete(tunnel);
+    this.#former.delete(tunnel);
     this.#queuedLooks = 0;
     this.#hasLost = false;
   }
@@ -39,9 +42,13 @@ export class LineJudge {
    * them. The tunnel has seen the line for longest, and so knows its round trip without a queue.
    */
   judge(tunnel: ByteStream, carrying: readonly ByteStream[], hasWaited: boolean): LineVerdict {
-    const all = carrying.flatMap((one) => this.#read(one) ?? []);
+    const progress: Progress = { packets: 0, retransmissions: 0, bytes: 0 };
+    const all = carrying.flatMap((one) => this.#read(one, progress) ?? []);
     const own = tunnel.readCongestion?.();
     if (own === undefined || all.length === 0) return 'clear';
+    this.#hasLost ||= progress.retransmissions > 0;
+    if (carrying.includes(tunnel)) this.#overrun.noteAlone(progress);
+    else if (this.#overrun.noteSpread(progress)) return 'overrun';
     const emptyMs = Math.min(...[own, ...all].map((one) => one.lowestRoundTripMs));
     const queueMs = Math.min(this.#quickestMs, ...all.map((one) => one.roundTripMs)) - emptyMs;
     this.#quickestMs = Infinity;
@@ -62,11 +69,16 @@ export class LineJudge {
     return 'lossy';
   }
 
-  #read(connection: ByteStream): Congestion | undefined {
+  /** Adds what the connection has done since the last look to `progress`. */
+  #read(connection: ByteStream, progress: Progress): Congestion | undefined {
     const now = connection.readCongestion?.();
     if (now === undefined) return undefined;
-    this.#hasLost ||= now.retransmissions > (this.#retransmissions.get(connection) ?? Infinity);
-    this.#retransmissions.set(connection, now.retransmissions);
+    const former = this.#former.get(connection) ?? now;
+    this.#former.set(connection, now);
+    // The counts of packets have 32 bits, and begin again at 0.
+    progress.packets += (now.sentPackets - former.sentPackets) >>> 0;
+    progress.retransmissions += (now.retransmissions - former.retransmissions) >>> 0;
+    progress.bytes += now.deliveredBytes - former.deliveredBytes;
     return now;
   }
 }

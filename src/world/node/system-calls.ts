@@ -9,7 +9,7 @@ import type { Congestion } from '../stream-types.ts';
 /** Linux has these numbers on the processors for which Node is built, except MIPS. */
 const SOCKET = { level: 1, linger: 13 } as const;
 const TCP = { level: 6, info: 11, congestion: 13, closedState: 7 } as const;
-/** The places of the 32-bit fields in `struct tcp_info`. Linux has had the last two since 4.6. */
+/** The places of the 32-bit fields in `struct tcp_info`. Linux has had the last three since 4.6. */
 const INFO = {
   packetBytes: 4,
   unacknowledged: 6,
@@ -19,7 +19,10 @@ const INFO = {
   retransmissions: 25,
   unsentBytes: 36,
   lowestRoundTripUs: 37,
+  sentPackets: 39,
 } as const;
+/** The place of `tcpi_bytes_acked`, counted in fields of 64 bits. */
+const INFO_DELIVERED_BYTES = 15;
 const SIOCOUTQ = 0x5411n;
 
 interface Library {
@@ -44,7 +47,8 @@ const NUMBER = new Int32Array(1);
 const NUMBER_BYTES = bytesOf(NUMBER);
 const STATE = new Uint8Array(new ArrayBuffer(1));
 
-const FIELDS = new Uint32Array(INFO.lowestRoundTripUs + 1);
+const FIELDS = new Uint32Array(INFO.sentPackets + 1);
+const WIDE_FIELDS = new BigUint64Array(FIELDS.buffer);
 const FIELDS_BYTES = new Uint8Array(FIELDS.buffer);
 const NAME = Buffer.alloc(16);
 
@@ -128,7 +132,9 @@ export function readCongestion(fd: number): Congestion | undefined {
     packetBytes: field('packetBytes'),
     roundTripMs: field('roundTripUs') / 1_000,
     lowestRoundTripMs: field('lowestRoundTripUs') / 1_000,
+    sentPackets: field('sentPackets'),
     retransmissions: field('retransmissions'),
+    deliveredBytes: Number(WIDE_FIELDS[INFO_DELIVERED_BYTES]),
     yieldsToLoss: NAME.toString('latin1', 0, 3) !== 'bbr',
   };
 }

@@ -5,7 +5,7 @@ import { subflowsMachine } from '../../../machines/gateway/subflows.ts';
 import { SUBFLOWS_MAX } from '../../../src/wire/tunnel/limits.ts';
 import { modelTest } from '../../support/model-test.ts';
 
-const VERDICTS = ['line.lossy', 'line.queued', 'line.clear'];
+const VERDICTS = ['line.lossy', 'line.queued', 'line.overrun', 'line.clear'];
 
 test('subflows are used only while loss, and no queue, holds a transfer back', () => {
   modelTest(subflowsMachine, {
@@ -22,7 +22,8 @@ test('subflows are used only while loss, and no queue, holds a transfer back', (
       expect(is).toBeLessThanOrEqual(SUBFLOWS_MAX);
       if (is > was) expect(event.type).toBe('line.lossy');
       if (event.type === 'line.queued' && was > 0) expect(is).toBeLessThan(was);
-      if (event.type === 'transfer.ended' || event.type === 'tunnel.closed') expect(is).toBe(0);
+      if (['line.overrun', 'transfer.ended', 'tunnel.closed'].includes(event.type))
+        expect(is).toBe(0);
       if (is !== was)
         expect(effects.findLast(({ type }) => type === 'use')?.params).toEqual({ width: is });
       if (effects.some(({ type }) => type === 'ask')) expect(is).toBeGreaterThan(0);

@@ -125,7 +125,9 @@ export class LineEnd implements ByteStream {
       packetBytes: PACKET.bytes,
       roundTripMs: this.#roundTripMs,
       lowestRoundTripMs: this.#line.shape.roundTripMs,
+      sentPackets: this.#order,
       retransmissions: this.#retransmissions,
+      deliveredBytes: this.#delivered,
       yieldsToLoss: this.#line.shape.congestion === 'cubic',
     };
   }

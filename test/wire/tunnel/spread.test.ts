@@ -80,6 +80,40 @@ test('when the line becomes full, a plain download keeps a third of it', async (
   expect(await downloadPlainly(calls, 60_000)).toBeGreaterThan(120 / 3);
 });
 
+test.each<[string, Partial<LineShape>]>([
+  ['a policer', { bytesPerMs: 500, roundTripMs: 50, queueMs: 5, loss: 0 }],
+  ['a short queue on a long line', { bytesPerMs: 500, queueMs: 15, loss: 0 }],
+  ['a short queue and random loss', { bytesPerMs: 250, queueMs: 20, loss: 0.01 }],
+])(
+  'behind %s, subflows give up, and the download has the rate of one connection',
+  async (_, change) => {
+    const shape = { ...LOSSY, ...change };
+    const ratesWith = async (ends: 'both' | 'hub') => {
+      const { calls, other, download } = await startDownload(shape, 101, ends);
+      await calls.clock.advance(15_000);
+      return { calls, ...(await calls.askBeside(other, download, 20_000)) };
+    };
+    const [spread, single] = [await ratesWith('both'), await ratesWith('hub')];
+    expect(spread.bytesPerMs).toBeGreaterThan(0.8 * single.bytesPerMs);
+    expect(countOpen(spread.calls)).toBe(0);
+  },
+);
+
+test('a line that loses many packets at random keeps its subflows', async () => {
+  const { calls } = await startDownload({ ...LOSSY, loss: 0.06 }, 101);
+  await calls.clock.advance(60_000);
+  expect(countOpen(calls)).toBeGreaterThan(3);
+});
+
+test('so does a line that is cut for seconds', async () => {
+  const { calls } = await startDownload(LOSSY, 101);
+  calls.line.shape = { ...LOSSY, loss: 1 };
+  await calls.clock.advance(2_000);
+  calls.line.shape = LOSSY;
+  await calls.clock.advance(30_000);
+  expect(countOpen(calls)).toBeGreaterThan(3);
+});
+
 /** Writes `bytes` in chunks of random sizes, and then ends as it is told. */
 function sendAll(stream: ByteStream, bytes: Uint8Array, seed: number, finish: () => void) {
   const random = createSeededRandom(seed);
