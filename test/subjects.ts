@@ -51,7 +51,7 @@ const TABLE = {
       rpc/ rpc-router port/ server/ wire/rpc/ wire/yamux/ vectors/rpc interop/consul/rpc
       interop/consul/fields interop/protocols/go-rpc interop/largest/`,
     names: `hostile-bytes largest- refused-agents`,
-    also: `federation/members/members simulation/federation/whole-federation`,
+    also: `federation/members/members simulation/federation/whole-federation simulation/catalog/relay`,
     isFoundation: true,
     playsRaft: true,
   },
@@ -110,7 +110,7 @@ const TABLE = {
       api/ agent/http-listener replay/ security/ vectors/http/ interop/clients/ interop/programs/
       interop/consul/own-routes interop/running/secrets
       interop/nomad/ interop/patroni/ interop/terraform/`,
-    also: `simulation/access/callers simulation/catalog/cached-answers`,
+    also: `simulation/access/callers simulation/catalog/cached-answers simulation/catalog/relay`,
     sample: 'replay/agent.',
   },
   page: {

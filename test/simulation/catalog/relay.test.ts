@@ -31,6 +31,7 @@ useRepeatableSignatures();
 afterEach(() => vi.restoreAllMocks());
 
 const READS = 120;
+const LEADERLESS_MS = 30_000;
 const DEFAULT_TOKEN = '5ec2e700-0000-4000-8000-00000000000d';
 /** zlib compresses a longer body in another thread, which takes real time. */
 const GZIP_CHARACTERS_MAX = 8_000;
@@ -172,6 +173,29 @@ describe.each(seeds([1, 2], [3, 4]))('seed %i', (seed) => {
       await simulation.run(30_000);
     }
   });
+});
+
+test('a relayed read tells that its server has lost the leader, and for how long', async () => {
+  const { sites, client } = await startWithData(1);
+  const { ask, formsSeen } = observe(sites);
+  const leader = await sites.root<string>(client, 'GET /v1/status/leader');
+  const servers = ['server1', 'server2', 'server3'].map((name) => sites.agent(name));
+  const left = servers.find(({ address }) => !leader.startsWith(`${address}:`));
+  for (const server of servers) if (server !== left) server.end('kill');
+  await sites.simulation.run(LEADERLESS_MS);
+  const readOf = (query: string): Read => ({
+    ...{ target: `/v1/kv/app/a?${query}`, over: 'http1' },
+    headers: { 'x-consul-token': ROOT },
+  });
+  const { response } = await ask(readOf('stale'), 'relayed');
+  expect([...formsSeen]).toEqual(['KVS.Get pair']);
+  const { headers } = await sites.simulation.settle(
+    sites.users[0].exchange(client, readOf('stale')),
+  );
+  expect(headers['x-consul-knownleader']).toBe('false');
+  expect(Number(headers['x-consul-lastcontact'])).toBeGreaterThanOrEqual(LEADERLESS_MS);
+  expect((await ask(readOf('max_stale=5s'), 'relayed')).response.status).toBe(500);
+  expect(response).toEqual((await ask(readOf('stale'), 'decoded')).response);
 });
 
 test('servers that lack the forms, or only this form, answer as before', async () => {
