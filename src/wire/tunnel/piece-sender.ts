@@ -6,6 +6,7 @@
 
 import type { Clock } from '../../world/world.ts';
 import {
+  decodePiece,
   encodePiece,
   KEPT_MAX,
   PIECE_DATA_MAX,
@@ -26,7 +27,7 @@ const NUMBER_MAX = 0xffff_0000;
 
 interface Kept {
   readonly number: number;
-  readonly payload: Uint8Array;
+  readonly payload: Buffer;
   /** `undefined` if the tunnel itself carries it, which either delivers it or ends. */
   subflow: Subflow | undefined;
   sentAtMs: number;
@@ -63,6 +64,10 @@ export class PieceSender {
   /** All pieces below this number have been passed on by the other end. */
   get acknowledged(): number {
     return this.next - this.#kept.length;
+  }
+
+  get unacknowledged(): readonly Piece[] {
+    return this.#kept.map(({ payload }) => decodePiece(payload));
   }
 
   get hasNumbers(): boolean {

@@ -28,12 +28,17 @@ export interface Piece {
 }
 
 /** The payload of a piece. It is never a part of Node's shared pool, all of which it would keep alive. */
-export function encodePiece({ streamId, flags, data }: Piece): Uint8Array {
+export function encodePiece({ streamId, flags, data }: Piece): Buffer {
   const payload = Buffer.allocUnsafeSlow(INNER_BYTES + data.length);
   payload.writeUInt32BE(streamId);
   payload[4] = flags;
   payload.set(data, INNER_BYTES);
   return payload;
+}
+
+export function decodePiece(payload: Buffer): Piece {
+  const data = payload.subarray(INNER_BYTES);
+  return { streamId: payload.readUInt32BE(), flags: payload.readUInt8(4), data };
 }
 
 export function framePiece(number: number, payload: Uint8Array): Uint8Array {
@@ -85,8 +90,7 @@ export class PieceOrder {
     for (let due = this.#early.get(this.next); due; due = this.#early.get(this.next)) {
       this.#early.delete(this.next++);
       this.#hold(-due.length);
-      const data = due.subarray(INNER_BYTES);
-      this.#deliver({ streamId: due.readUInt32BE(), flags: due.readUInt8(4), data });
+      this.#deliver(decodePiece(due));
     }
     return this.#earlyBytes <= 1.1 * KEPT_MAX.bytes;
   }

@@ -267,8 +267,8 @@ export class TunnelSession implements StreamCarrier {
     this.#isOver = true;
     this.#parser.stop();
     clock.clearTimeout(this.#timer);
-    this.#sender.stop();
     this.#spread?.close();
+    this.#sender.stop();
     for (const stream of [...this.#streams.values()]) stream.close(error);
     connection.destroy();
     listener.closed(error);

@@ -119,8 +119,12 @@ export class Spread {
     this.#tickLater();
   }
 
+  /** Must be called while the tunnel's sender still sends. */
   close(): void {
     this.#isClosed = true;
+    // The end of the tunnel would overtake these resets, and their connections would wait for another tunnel.
+    for (const { streamId, flags } of this.#pieces.unacknowledged)
+      if (flags === FLAG.rst) this.#options.sender.send(FRAME.windowUpdate, flags, streamId, 0);
     if (this.#timer !== undefined) this.#options.clock.clearTimeout(this.#timer);
     this.#pieces.close();
     this.#order.close();

@@ -93,6 +93,7 @@ export class LineEnd implements ByteStream {
   #shrunkAtOrder = 0;
   #roundTripMs: number;
   #retransmissions = 0;
+  #lastArrivalMs = 0;
   #timeouts = 0;
   #hasTimer = { loss: false, rate: false };
 
@@ -137,7 +138,9 @@ export class LineEnd implements ByteStream {
     this.isClosed = true;
     const { clock, shape } = this.#line;
     clock.setTimeout(() => this.#listener?.closed?.(), 0);
-    if (!this.isCut) clock.setTimeout(() => this.peer.destroy(), shape.roundTripMs / 2);
+    // The end does not overtake the packets before it.
+    const ms = Math.max(shape.roundTripMs / 2, this.#lastArrivalMs - clock.monotonic() + 1);
+    if (!this.isCut) clock.setTimeout(() => this.peer.destroy(), ms);
   }
 
   reset = this.destroy;
@@ -174,6 +177,7 @@ export class LineEnd implements ByteStream {
     this.#watch();
     const ms = this.#line.carry(this.#side, packet.to - packet.from + PACKET.headBytes);
     if (ms === undefined || this.isCut) return;
+    this.#lastArrivalMs = packet.sentAtMs + ms;
     clock.setTimeout(() => this.#arrive(packet), ms);
     clock.setTimeout(() => this.#acknowledge(packet), ms + shape.roundTripMs / 2);
   }

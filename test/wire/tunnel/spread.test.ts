@@ -3,7 +3,7 @@
  * ending, whatever happens to them. Real sessions and charts run on a model of TCP.
  */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SUBFLOWS_MAX } from '../../../src/wire/tunnel/limits.ts';
 import { encodePiece, framePiece, PIECE_FLAG } from '../../../src/wire/tunnel/pieces.ts';
 import { encodeHeader, FRAME } from '../../../src/wire/yamux/frames.ts';
@@ -177,6 +177,28 @@ test('the subflows close with their tunnel, and then nothing more arrives', asyn
   await calls.clock.advance(5_000);
   expect(download.bytes).toBe(bytes);
 });
+
+test.each([101, 102, 103])(
+  'a reset just before the end of its tunnel arrives, though pieces are missing (seed %i)',
+  async (seed) => {
+    const calls = new PacedCalls(LOSSY, seed);
+    calls.allowSubflows();
+    const [atSite, atHub] = await calls.connectPlainly();
+    const closed = vi.fn();
+    atSite.listen({ data: () => {}, closed });
+    const drain = sendAll(atHub, new Uint8Array(30e6), seed, () => {});
+    atHub.listen({ data: () => {}, drain });
+    drain();
+    await calls.clock.advance(10_000);
+    expect(countOpen(calls)).toBeGreaterThan(3);
+    calls.line.shape = { ...LOSSY, loss: 0 };
+    for (const { peer } of calls.subflows) peer.isCut = true;
+    atHub.reset();
+    calls.tunnels[1].close(new Error('its site is removed'));
+    await calls.clock.advance(1_000);
+    expect(closed).toHaveBeenCalledOnce();
+  },
+);
 
 test('a connection with a wrong ticket, or with none, is closed', async () => {
   const { calls } = await startDownload(LOSSY, 101);
