@@ -7,7 +7,8 @@
  *     npm run bench -- soak-federation [--minutes 120] [--sites 10]
  *
  * The exit code is 1 after a failed call, or if a figure's peak in the last third of the time is a tenth
- * above that of the second third. In the first third, caches and logs reach their size.
+ * above that of the second third. In the first third, caches and logs reach their size. The ledger is pruned
+ * once an hour, so a shorter run than two hours shows it as growing.
  */
 
 import { once } from 'node:events';
@@ -22,7 +23,7 @@ import { type Gauges, readGauges } from './soak-federation/gauges.ts';
 import { type SoakedNode, startNodes } from './soak-federation/nodes.ts';
 
 const [SERVICE_PORT, FIRST_PORT, FIRST_GUEST_PORT] = [19_100, 19_101, 19_200];
-/** Guests overlap, and take these many ports and names in rotation. */
+/** Guests overlap, and take so many ports and names in rotation. Each new name would keep its address for good. */
 const GUESTS = 4;
 const SAMPLES = 12;
 const GROWTH_MAX = 1.1;
@@ -82,12 +83,12 @@ async function call({ title, port, standing }: Way): Promise<void> {
 
 /** The guest's `reach` ends by itself with the session. */
 async function admitGuest(hub: Host, number: number): Promise<void> {
-  const port = FIRST_GUEST_PORT + (number % GUESTS);
+  const [name, port] = [`guest-${number % GUESTS}`, FIRST_GUEST_PORT + (number % GUESTS)];
   const laptop = hosts.host(`laptop-${number}`, ['env', 'MOBIUS_LOGIN_DIR=state']);
-  const invited = await hub.output(`people invite -json -for=2m -group=it guest-${number}`);
+  const invited = await hub.output(`people invite -json -for=2m -group=it ${name}`);
   await laptop.output(`login ${JSON.parse(invited).Line}`);
   laptop.background(`reach stock ${port}`);
-  await until(`a call of guest ${number}`, MINUTE_MS, () => isEchoed(port));
+  await until(`a call of ${name}`, MINUTE_MS, () => isEchoed(port));
   counts.logins += 1;
 }
 
