@@ -1,7 +1,7 @@
 /** Small pieces are joined up to this size. */
 const JOINED_BYTES_MAX = 4096;
 
-/** Adds received bytes to those that wait. Bytes that arrive singly must not cost an object each. */
+/** Adds bytes to those that wait. Bytes that arrive singly must not cost an object each. */
 export function pushJoined<Piece extends Uint8Array>(
   pieces: (Piece | Buffer)[],
   piece: Piece,

@@ -184,7 +184,7 @@ export class TunnelStream implements ByteStream {
     const sent = allowed > 0 ? this.#carrier.offer(this, chunk.subarray(0, allowed)) : 0;
     this.#maySend -= sent;
     if (sent === chunk.length) return this.#unsentBytes === 0;
-    this.#unsent.push(this.#keep(chunk.subarray(sent)));
+    pushJoined(this.#unsent, this.#keep(chunk.subarray(sent)));
     this.#countUnsent(chunk.length - sent);
     if (this.#maySend > 0) this.#carrier.wait(this);
     return this.#takesAhead;

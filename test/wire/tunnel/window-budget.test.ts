@@ -93,3 +93,42 @@ test('an end that fills the first windows of ever more streams cannot exceed its
   for (let count = 0; count < 300; count++) openTransfer(part).stall();
   expect(part.heldBytes).toBe(64 * MIB);
 });
+
+/** A call with a grown window, on a line that takes nothing. Its program writes for as long as it may. */
+function readAhead(budget: WindowBudget, chunkBytes: number): TunnelStream {
+  const carrier: Partial<StreamCarrier> = { readsAhead: true, offer: () => 0, wait: () => {} };
+  const stream = new TunnelStream(carrier as StreamCarrier, 1, budget);
+  stream.granted(8 * MIB);
+  while (stream.write(BYTES.subarray(0, Math.min(chunkBytes, Math.max(stream.room, 4096)))));
+  return stream;
+}
+
+test('what calls read ahead of the pace counts in the budget, and is given back', async () => {
+  const stories = fc.record({
+    calls: fc.constantFrom(10, 100, 1000),
+    ends: fc.integer({ min: 1, max: 4 }),
+    chunkBytes: fc.constantFrom(4096, 65_536, MIB),
+  });
+  const property = fc.property(stories, ({ calls, ends, chunkBytes }) => {
+    const whole = createWindowBudget(256 * MIB);
+    const emptyWriteBytes = whole.writeBytes;
+    const parts = Array.from({ length: ends }, () => new WindowBudget(GATEWAY_WINDOW_BYTES, whole));
+    const all = Array.from({ length: calls }, (_, at) =>
+      readAhead(parts[at % ends] ?? whole, chunkBytes),
+    );
+    const unsentBytes = all.reduce((sum, { bufferedBytes }) => sum + bufferedBytes, 0);
+    expect(unsentBytes).toBeGreaterThan(MIB);
+    expect(unsentBytes).toBeLessThanOrEqual(whole.limitBytes / 4 + calls * 4096);
+    for (const stream of all) while (stream.bufferedBytes > 0) stream.takeTurn(MIB, () => {});
+    expect(whole.writeBytes).toBe(emptyWriteBytes);
+  });
+  await fc.assert(property, { numRuns: 15 });
+});
+
+test('small writes that are read ahead do not cost an object each, which no budget would count', () => {
+  const stream = readAhead(createWindowBudget(), 64);
+  const piecesMax = stream.bufferedBytes / 2048;
+  let pieces = 0;
+  for (; stream.bufferedBytes > 0; pieces += 1) stream.takeTurn(MIB, () => {});
+  expect(pieces).toBeLessThan(piecesMax);
+});
