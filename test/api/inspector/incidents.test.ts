@@ -92,3 +92,16 @@ it('finds the arrow of a recorded change, and the cause that the chart gives it'
     { taken: ['lamp.on', 'lamp.off'] },
   ]);
 });
+
+it('leads from a step or an incident to its own actor among several of one name', () => {
+  const second = { ...lamp('on'), id: 2 };
+  const firstEnds: Entry = { at: 1000, kind: 'end', id: 1 };
+  const fails: Entry = { at: 60_000, kind: 'state', id: 2, value: 'down', cause: '' };
+  const entries = [begins(0, 1, lamp('on'), second), firstEnds, begins(2, 1, second), fails];
+  const nodes = [{ name: 'a', datacenter: 'east', clock: null, entries }];
+  const flight = { nodes, charts: [LAMP], routes: [], history: [], notes: [], openAt: 60_000 };
+  const replay = new Replay(flight);
+  expect(replay.steps.at(-1)?.actor?.key).toBe('lamp (2)');
+  expect(replay.incidents.map(({ actor }) => actor)).toEqual(['lamp (2)']);
+  expect(replay.nodes[0]?.model.byName('lamp (2)')?.snapshot.value).toBe('down');
+});

@@ -220,3 +220,13 @@ it('shows a table that cannot be iterated, and survives an object that cannot be
     time: '(cannot be shown)',
   });
 });
+
+it('tells siblings of one name apart, and gives a restarted actor the name of its predecessor', () => {
+  const model = new ProcessModel();
+  const link = (id: string): ForPage => ({ ...actor(id, 'x:0', 'link'), systemId: null });
+  const names = () => [...model.actors.values()].map(({ name }) => name);
+  model.apply([hello, actor('x:0', null, 'root'), link('x:1'), link('x:2'), link('x:3')]);
+  expect(names()).toEqual(['root', 'link', 'link (2)', 'link (3)']);
+  model.apply([link('x:4'), { type: '@mobius.ended', sessionId: 'x:1' }]);
+  expect(names()).toEqual(['root', 'link (2)', 'link (3)', 'link']);
+});

@@ -160,6 +160,21 @@ describe.skipIf(CHROMIUM === undefined)('a demo with three servers in each datac
       .locator(`path.marked[data-arrow="${ROLE}.candidate → ${ROLE}.leader"]`)
       .waitFor(ATTACHED);
     await takePicture(recorded, 'recorded-election');
+
+    // The connections to the servers of dc1 all have one name in the recording.
+    const links = recorded.locator('.details a.actor', { hasText: 'packet-link' });
+    const showTransport = () => show(recorded, 'actor=wanfed-transport', '.details a.actor');
+    await showTransport();
+    const opened = new Set<string>();
+    const count = await links.count();
+    expect(count).toBeGreaterThan(1);
+    for (let at = 0; at < count; at += 1) {
+      await showTransport();
+      await links.nth(at).click();
+      await recorded.locator('[data-drawn="packet-link legible"]').waitFor();
+      opened.add(await recorded.locator('.details').innerText());
+    }
+    expect(opened.size, [...opened].join('\n\n')).toBe(count);
     expect(ofRecording).toEqual([]);
   }, 300_000);
 });

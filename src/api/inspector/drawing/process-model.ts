@@ -18,6 +18,7 @@ import type {
   Totals,
 } from '../stream.ts';
 import { eventWords, stateWords, wordsOf } from '../words.ts';
+import { SiblingNames } from './sibling-names.ts';
 import { troubleIn } from './states.ts';
 
 /** Maximum number of entries that the page keeps of each kind. */
@@ -31,7 +32,7 @@ export const TRAIL_MAX = 8;
 
 export interface KnownActor {
   readonly sessionId: string;
-  /** Its name in the actor system, if it has one. */
+  /** Its name in the actor system, or else one that none of its siblings has. */
   readonly name: string;
   readonly systemId: string | null;
   readonly parentId: string | null;
@@ -92,9 +93,12 @@ export class ProcessModel {
   /** The words that the charts have for XState's own events, by event type. */
   #triggers = new Map<string, string>();
   #charts = new Map<string | null, Chart>();
+  readonly #names = new SiblingNames<string>();
 
   apply(batch: readonly ForPage[]): void {
     for (const route of this.traffic) route.recent = 0;
+    // A batch lists the ends last, and a restarted actor must get the name of its predecessor.
+    for (const one of batch) if (one.type === '@mobius.ended') this.#names.release(one.sessionId);
     for (const one of batch) this.#applyOne(one);
     for (const route of this.traffic) {
       route.rate = route.rate * RATE_MEMORY + route.recent * BATCHES_A_SECOND * (1 - RATE_MEMORY);
@@ -144,7 +148,7 @@ export class ProcessModel {
         this.#begin(one);
         break;
       case '@xstate.actor':
-        this.actors.set(one.sessionId, knownActor(one));
+        this.actors.set(one.sessionId, knownActor(one, this.#names));
         break;
       case '@xstate.snapshot':
         this.#change(one);
@@ -190,6 +194,7 @@ export class ProcessModel {
   #begin(hello: Hello): void {
     this.hello = hello;
     this.actors.clear();
+    this.#names.keepOnly([]);
     this.supervisions.clear();
     this.censuses.clear();
     this.messages = [];
@@ -220,7 +225,8 @@ export class ProcessModel {
       ].slice(-TRAIL_MAX);
       this.actors.set(one.sessionId, { ...actor, movedAt: numberOf(one.id), trail });
     }
-    (one.routine ? this.routine : this.states).push(seenState(one, this.says(one.cause)));
+    const seen = seenState({ ...one, name: actor?.name ?? one.name }, this.says(one.cause));
+    (one.routine ? this.routine : this.states).push(seen);
   }
 
   #count(index: number, count: number): void {
@@ -232,11 +238,11 @@ export class ProcessModel {
   }
 }
 
-function knownActor(one: ActorAppeared): KnownActor {
+function knownActor(one: ActorAppeared, names: SiblingNames<string>): KnownActor {
   const { sessionId, name, systemId, parentId, machine, snapshot } = one;
   return {
     sessionId,
-    name: systemId ?? name,
+    name: systemId ?? (snapshot.status === 'active' ? names.give(sessionId, parentId, name) : name),
     systemId,
     parentId,
     machine,

@@ -9,6 +9,7 @@ import { type ForPage, PROTOCOL_VERSION, type SupervisedChild } from '../stream.
 import { type ArrowedEntry, withArrows } from './arrows.ts';
 import type { Flight, FlightNode } from './flight.ts';
 import { type Incident, incidentsOf, SAME_END_MS } from './incidents.ts';
+import { withDistinctNames } from './names.ts';
 import { isTrouble, type Span, type Step, spansOf, stepsOf } from './steps.ts';
 
 /** What an actor sends within this time after a step is shown as following from it. */
@@ -40,7 +41,7 @@ export class Replay {
   step: Step | undefined;
 
   constructor(recorded: Flight) {
-    const flight = withArrows(recorded);
+    const flight = withArrows(withDistinctNames(recorded));
     this.flight = flight;
     this.nodes = flight.nodes.map((node) => new ReplayedNode(node, flight));
     this.steps = stepsOf(flight.nodes);
