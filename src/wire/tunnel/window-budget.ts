@@ -2,11 +2,14 @@
  * The memory from which the streams of tunnels get their windows. A window is a promise to hold that
  * many bytes if the reader pauses, and cannot be taken back. So it is counted when it is granted.
  *
- * A window has two parts, and each has half of the budget:
+ * A window has two parts:
  *
  * - The *base* is an equal share for every open stream. It shrinks as streams open and bytes pile up.
- * - The *growth* lets a fast stream fill a long line. Each stream gets only a fraction of what the
- *   others have left, so there is always some for the next one.
+ * - The *growth* lets a fast stream fill a long line. It has 3/8 of the budget. Each stream gets only a
+ *   fraction of what the others have left, so there is always some for the next one.
+ *
+ * Half of the budget is reserved for the bases of the first 1,024 streams. Otherwise the first few that pause would
+ * keep nearly all of it, and each later one would move a few kilobytes in a round trip.
  *
  * The bytes that streams have read and cannot send yet count too. Reads shrink as they near a quarter of it.
  *
@@ -18,8 +21,9 @@ const MIB = 1024 * 1024;
 /** The window with which a stream opens. The protocol fixes it, so no budget can lower it. */
 export const WINDOW_FIRST = 256 * 1024;
 const WINDOW_MIN = 4 * 1024;
-/** A lone stream may have a quarter of the memory for growth. */
-const GROWTH_DIVISOR = 4;
+/** A lone stream may have a third of the memory for growth. */
+const GROWTH = { share: 3 / 8, divisor: 3 } as const;
+const RESERVE = { share: 1 / 2, streams: 1024 } as const;
 
 const UNSENT_SHARE = 1 / 4;
 /** One write may take this part of what is left for unsent bytes. */
@@ -64,6 +68,16 @@ export class WindowBudget {
     return this.#limitBytes - this.#heldBytes - this.#unsentBytes;
   }
 
+  /** The part of the reserve that each of its streams gets. */
+  get #assuredBytes(): number {
+    return Math.floor((RESERVE.share * this.#limitBytes) / RESERVE.streams);
+  }
+
+  /** What is free, and not reserved for the streams that may still open. */
+  get #spareBytes(): number {
+    return this.#freeBytes - this.#assuredBytes * Math.max(RESERVE.streams - this.#streams, 0);
+  }
+
   /** The bytes that have arrived, and that their readers have not taken. */
   get heldBytes(): number {
     return this.#heldBytes;
@@ -71,14 +85,20 @@ export class WindowBudget {
 
   /** The window that any stream may have now. */
   get baseBytes(): number {
-    const share = Math.floor(this.#freeBytes / (2 * this.#streams + 1));
+    const shareOf = (bytes: number): number => Math.floor(bytes / (2 * this.#streams + 1));
+    // Growth that is not held yet must leave the reserve whole too.
+    const share =
+      this.#streams <= RESERVE.streams
+        ? Math.max(shareOf(this.#spareBytes - this.#growthBytes), this.#assuredBytes)
+        : shareOf(this.#freeBytes);
     return Math.max(WINDOW_MIN, Math.min(share, this.#whole?.baseBytes ?? WINDOW_FIRST));
   }
 
   /** What a stream that has no growth may add to its base now. */
   get offeredGrowthBytes(): number {
-    const freeBytes = Math.min(this.#limitBytes / 2 - this.#growthBytes, this.#freeBytes);
-    const share = Math.floor(freeBytes / (GROWTH_DIVISOR + this.#grownStreams));
+    const leftBytes = GROWTH.share * this.#limitBytes - this.#growthBytes;
+    const freeBytes = Math.min(leftBytes, this.#spareBytes);
+    const share = Math.floor(freeBytes / (GROWTH.divisor + this.#grownStreams));
     return Math.max(0, Math.min(share, this.#whole?.offeredGrowthBytes ?? Infinity));
   }
 

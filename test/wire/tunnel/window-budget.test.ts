@@ -132,3 +132,19 @@ test('small writes that are read ahead do not cost an object each, which no budg
   for (; stream.bufferedBytes > 0; pieces += 1) stream.takeTurn(MIB, () => {});
   expect(pieces).toBeLessThan(piecesMax);
 });
+
+test.each([256, 1024, 65_536])(
+  'in %i MiB, a transfer beside a thousand paused ones gets half of an equal share',
+  (memoryMib) => {
+    const budget = createWindowBudget(memoryMib * MIB);
+    let leastBytes = Infinity;
+    for (let paused = 0; paused <= 1000; paused += 1) {
+      const transfer = openTransfer(budget);
+      transfer.run(6);
+      leastBytes = Math.min(leastBytes, transfer.credit());
+      transfer.stall();
+    }
+    expect(leastBytes).toBeGreaterThanOrEqual(budget.limitBytes / 1024 / 2);
+    expect(budget.heldBytes).toBeLessThanOrEqual(budget.limitBytes);
+  },
+);
