@@ -92,8 +92,8 @@ export async function visit(page: Page, path: string): Promise<void> {
 }
 
 /**
- * What is wrong with the view as it is now: findings of axe in both themes, and content that is
- * wider than a telephone. `name` is that of its pictures.
+ * What is wrong with the view as it is now: findings of axe in both themes, content that is
+ * wider than a telephone, and counts that are cut off there. `name` is that of its pictures.
  */
 export async function flawsOf(page: Page, name: string): Promise<readonly string[]> {
   if (await page.evaluate('typeof axe === "undefined"')) {
@@ -121,8 +121,19 @@ export async function flawsOf(page: Page, name: string): Promise<readonly string
   );
   if (isTooWide) flaws.push(`${name}: wider than ${NARROW.width} px`);
   await takePicture(page, `${name}-narrow`);
-  await page.setViewportSize(WIDE);
+  for (const text of await findCutCounts(page)) flaws.push(`${name}: "${text}" is cut off`);
   return flaws;
+}
+
+/** The counts in tables that are cut off on a telephone. `script` runs just before they are measured. */
+export async function findCutCounts(page: Page, script = ''): Promise<readonly string[]> {
+  await page.setViewportSize(NARROW);
+  const texts = await page.evaluate<string[]>(
+    `${script}; [...document.querySelectorAll('.table-row .end')]
+      .filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.innerText)`,
+  );
+  await page.setViewportSize(WIDE);
+  return texts;
 }
 
 export async function takePicture(page: Page, name: string): Promise<void> {

@@ -3,7 +3,7 @@
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { NETWORK } from '../program.ts';
 import { Hosts, untilReaches } from '../started-nodes.ts';
-import { CHROMIUM, flawsOf, openTab, startBrowser, visit, WAIT } from './browser.ts';
+import { CHROMIUM, findCutCounts, flawsOf, openTab, startBrowser, visit, WAIT } from './browser.ts';
 
 const [HUB, SHOP] = [`${NETWORK}.97.1`, `${NETWORK}.97.2`];
 
@@ -33,6 +33,10 @@ test.skipIf(!CHROMIUM)('the page shows a site in each view of places, and remove
     .poll(() => line.innerText(), WAIT)
     .toMatch(/shop\s+0\s+([\d.]+ kB\s+){3}\d+ (s|min)/);
   expect(await flawsOf(page, 'lines')).toEqual([]);
+  // No test has the time to fill a line, so the longest figures are written into its cells.
+  const longest = `[...document.querySelectorAll('[aria-label="Bytes on the lines"] .table-row .end span')]
+    .forEach((cell, at) => { cell.firstChild.data = at === 3 ? 'at least 888.8 MB' : '888.8 MB'; })`;
+  expect(await findCutCounts(page, longest)).toEqual([]);
   await visit(page, 'backups');
   await shows('shop').toMatch(/shop\s+site[\s\S]* ago, in hub/);
   await visit(page, 'keys/prices/');

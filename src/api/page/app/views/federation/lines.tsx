@@ -23,6 +23,8 @@ const COLUMNS: readonly Column<Line>[] = [
       align: 'end',
       // A telephone has room for two counts with their units.
       wide: title === 'Backups' || title === 'Upkeep',
+      // A total may begin with "at least".
+      width: title === 'Total' ? 'minmax(136px,1fr)' : '1fr',
       cell: (line) => (
         <span class={line.Counted ? undefined : 'muted'}>{describeLineCell(line, title)}</span>
       ),
