@@ -275,6 +275,33 @@ describe.skipIf(CHROMIUM === undefined)('the web page', () => {
       await refusal.waitFor({ state: 'detached' });
     });
 
+    it('to the effect of a write that is undone', async () => {
+      const page = await lab.open('intentions/create?from=web&to=undone');
+      await press(page, 'Review');
+      await confirm(page, 'Create');
+      const effect = page.getByText('web gains undone');
+      await effect.waitFor();
+      await visit(page, 'history?dc=dc1&kind=intention');
+      await page.getByRole('button', { name: /^Undo: .*undone/ }).click();
+      await confirm(page, 'Put it back');
+      await page.getByText('Undone: 1 deleted').waitFor();
+      expect(await effect.count()).toBe(0);
+    });
+
+    it('to an undo that is refused, since its key has changed after the plan', async () => {
+      for (const value of ['old', 'mistake']) await put('raced', value);
+      const page = await lab.open('history?kind=key&name=raced&dc=dc1');
+      await page.getByRole('button', { name: /^Undo: key raced: changed/ }).click();
+      const oldPlan = dialogOf(page).getByText('The plan: 1 put back');
+      await oldPlan.waitFor();
+      await put('raced', 'newest');
+      await press(dialogOf(page), 'Put it back');
+      await page.getByLabel('Force it').waitFor();
+      expect(await oldPlan.count()).toBe(0);
+      expect(await page.getByRole('button', { name: 'Put it back' }).isDisabled()).toBe(true);
+      expect(await lab.api('GET', '/v1/kv/raced?raw')).toBe('newest');
+    });
+
     it('to a save whose answer was lost', async () => {
       await put('unsure', 'first');
       const page = await lab.open('keys/unsure');

@@ -1,14 +1,18 @@
 // Goal: with real processes, an accepted outage hides no other one, and an operator who comes later still sees it.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { killProgram, NETWORK, type Program, skipLoudly } from '../program.ts';
+import { killProgram, NETWORK, type Program, pause, skipLoudly } from '../program.ts';
 import { Hosts } from '../started-nodes.ts';
-import { CHROMIUM, flawsOf, openTab, startBrowser, WAIT } from './browser.ts';
+import { CHROMIUM, flawsOf, openTab, startBrowser, visit, WAIT } from './browser.ts';
 import { confirm, press } from './editing.ts';
 
 const HUB = `${NETWORK}.95.1`;
 const LONG = { timeout: 300_000 };
+/** The hub stores an outage that has lasted a minute, and looks every ten seconds. */
+const STORED_OUTAGE_MS = 80_000;
 
 if (CHROMIUM === undefined) skipLoudly('outages on the page', 'chromium is not on the PATH');
 
@@ -39,6 +43,9 @@ describe.skipIf(CHROMIUM === undefined)('the page of a hub', () => {
     });
     return page;
   }
+
+  const rowOf = (page: Page, name: string) =>
+    page.getByRole('row').filter({ hasText: name }).first();
 
   /** Each step ends when the first screen shows it. */
   async function openShop(page: Page, name: string) {
@@ -138,5 +145,49 @@ describe.skipIf(CHROMIUM === undefined)('the page of a hub', () => {
     await page.getByLabel('Time of the curve').selectOption('hours');
     await page.locator('.round-trips .outages').scrollIntoViewIfNeeded();
     expect(await flawsOf(page, 'round-trips')).toEqual([]);
+  });
+
+  it('says that a suspended shop is suspended, also while it is off', LONG, async () => {
+    const page = await open('');
+    const bakery = await openShop(page, 'bakery');
+    const file = 'hub = "hub"\ngroup "shops" {\nsites = ["bakery"]\nsuspended = ["bakery"]\n}';
+    writeFileSync(join(hub.folder, 'fleet.hcl'), file);
+    await hub.output('apply -yes fleet.hcl');
+    await rowOf(page, 'bakery').getByText('Suspended').waitFor();
+    await bakery.end();
+    for (const view of ['', 'machines', 'peers']) {
+      await visit(page, view);
+      await rowOf(page, 'bakery').getByText('Suspended, and offline').waitFor();
+    }
+    expect((await hub.run('status')).stdout).toMatch(/bakery .*suspended, offline since/);
+  });
+
+  it('counts an outage on after a restart of the hub, and under a new leader', LONG, async () => {
+    const page = await open('');
+    const garage = await openShop(page, 'garage');
+    await garage.kill();
+    const beginning = () => warningOf(page, 'garage').locator('time').getAttribute('title');
+    const began = await beginning();
+    const expectSameOutage = async (): Promise<void> => {
+      await page.reload();
+      const age = rowOf(page, 'garage').getByText('Offline for').locator('time');
+      await expect.poll(() => age.getAttribute('title'), WAIT).toBe(began);
+      expect(await beginning()).toBe(began);
+    };
+    await pause(STORED_OUTAGE_MS);
+    await killProgram(hubProgram);
+    hubProgram = await hub.start('');
+    await expectSameOutage();
+
+    for (const name of ['hub-2', 'hub-3']) {
+      const invitation = await hub.output(`federation invite -server ${name}`);
+      const address = `${NETWORK}.95.${++joined}`;
+      await hosts.host(name).start(`-join=${invitation} -node=${name} -address=${address}`);
+    }
+    const peers = () => hub.output('operator raft list-peers');
+    await expect.poll(async () => (await peers()).match(/ true /g), LONG).toHaveLength(3);
+    await hub.output('operator raft transfer-leader');
+    await expect.poll(peers, WAIT).toMatch(/hub-[23] .* leader /);
+    await expectSameOutage();
   });
 });
