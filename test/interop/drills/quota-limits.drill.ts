@@ -13,7 +13,7 @@ import { call, FILLINGS, LARGE, SmallServers, withHeap } from '../filled-servers
 import { folder, removeFolder } from '../lone-server.ts';
 import { pathOr } from '../peers/find.ts';
 import { BUNDLE, figure, NETWORK, skipLoudly, until } from '../program.ts';
-import type { Command } from '../real-agent.ts';
+import { inContainer } from './container.ts';
 
 const MIB = 2 ** 20;
 const LIMIT_MS = 120_000;
@@ -21,23 +21,6 @@ const FILLED = { instances: LARGE, keys: FILLINGS.keys };
 const QUICK = { performance: { raft_multiplier: 1 } };
 const earlier = pathOr('the quota beside an earlier release', earlierMobiusPeer(LAST_RELEASE));
 if (!HAS_NAMESPACES) skipLoudly('the quota in a container', 'it needs root and unshare');
-
-const STATE_LIMIT = `mount -t tmpfs none /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory
-  for name in memory.max memory.high memory/memory.limit_in_bytes memory/memory.soft_limit_in_bytes
-  do echo "$0" >/sys/fs/cgroup/$name; done; exec "$@"`;
-
-function inContainer(limitMib: number, ...words: readonly string[]): Command {
-  return [
-    'unshare',
-    '--mount',
-    '--cgroup',
-    'sh',
-    '-ec',
-    STATE_LIMIT,
-    `${limitMib * MIB}`,
-    ...words,
-  ];
-}
 
 function serversOf(...given: ConstructorParameters<typeof SmallServers>): SmallServers {
   const servers = new SmallServers(...given);

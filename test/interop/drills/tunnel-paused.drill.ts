@@ -5,70 +5,17 @@
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { crc32 } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { HAS_NAMESPACES } from '../fault-lab.ts';
-import { figure, pause } from '../program.ts';
+import { Transfer, untilStandstill } from '../mesh/transfer.ts';
+import { figure } from '../program.ts';
 import { READY_MS } from '../started-nodes.ts';
 import { WideNetwork } from '../wide-network.ts';
 
-const MIB = 2 ** 20;
 const TRANSFERS = 200;
 const BUDGET_MIB = 320;
-/** Without a budget, a window has grown to this size when so much has been read. */
-const WARM_BYTES = 2 * MIB;
-const BLOCK_BYTES = 64 * 1024;
-/** All buffers count as full when no sender has got rid of a byte for this long. */
-const STANDSTILL_MS = 10_000;
-
-class Transfer {
-  readonly sent = { bytes: 0, checksum: 0 };
-  readonly received = { bytes: 0, checksum: 0 };
-  readonly errors: string[] = [];
-  readonly #sender: Socket;
-  readonly #reader: Socket;
-
-  constructor(sender: Socket, reader: Socket) {
-    this.#sender = sender.resume();
-    this.#reader = reader;
-    for (const socket of [sender, reader])
-      socket.on('error', (error) => this.errors.push(error.message));
-    reader.on('data', (chunk: Buffer) => count(this.received, chunk));
-  }
-
-  async warmUp(): Promise<void> {
-    while (this.sent.bytes < WARM_BYTES) this.#sendBlock();
-    while (this.received.bytes < WARM_BYTES) await once(this.#reader, 'data');
-  }
-
-  /** Pauses the reader, and sends all that the connection takes. */
-  stall(): void {
-    const fill = (): void => {
-      while (this.#sender.writable && this.#sendBlock());
-    };
-    this.#reader.pause();
-    this.#sender.on('drain', fill);
-    fill();
-  }
-
-  async finish(): Promise<void> {
-    this.#sender.end();
-    if (!this.#reader.closed) await once(this.#reader.resume(), 'close');
-  }
-
-  #sendBlock(): boolean {
-    const block = Buffer.alloc(BLOCK_BYTES, `${this.sent.checksum} `);
-    count(this.sent, block);
-    return this.#sender.write(block);
-  }
-}
-
-function count(total: Transfer['sent'], chunk: Buffer): void {
-  total.bytes += chunk.length;
-  total.checksum = crc32(chunk, total.checksum);
-}
 
 /** The resident memory of an agent and of each of its child processes, in MiB. */
 function residentMib(pid = 0): ReadonlyMap<string, number> {
@@ -99,7 +46,9 @@ test.skipIf(!HAS_NAMESPACES).each(['spoke', 'site'])(
     const reached = join(shop.host.folder, 'files');
     const service = createServer().listen(exposed);
     onTestFinished(() => void service.close());
-    await hub.host.output(`expose -allow=till${kind === 'site' ? '@shop' : ''} files ${exposed}`);
+    await hub.host.output(
+      `expose -from=agent -allow=till${kind === 'site' ? '@shop' : ''} files ${exposed}`,
+    );
     await shop.host.output(`reach -as=till files.hub ${reached}`);
     const tryCall = () => shop.host.output('troubleshoot call -as=till files.hub');
     await expect.poll(tryCall, { timeout: READY_MS }).toBeTruthy();
@@ -119,8 +68,7 @@ test.skipIf(!HAS_NAMESPACES).each(['spoke', 'site'])(
         all.push(transfer);
       }
       for (const one of all) one.stall();
-      const sentBytes = () => all.reduce((sum, { sent }) => sum + sent.bytes, 0);
-      for (let last = 0; last < sentBytes(); await pause(STANDSTILL_MS)) last = sentBytes();
+      await untilStandstill(all);
       const grownMib = Math.max(
         ...Array.from(residentMib(child.pid), ([id, mib]) => mib - (before.get(id) ?? 0)),
       );
