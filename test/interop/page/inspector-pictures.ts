@@ -1,11 +1,16 @@
 /**
  * `npm run pictures -- FOLDER [MACHINE…]`: runs the demo, and saves pictures of the inspector at
  * 1440 × 900: its first views, and the chart of each machine, in both themes. It prints the size
- * of the smallest text in each, and the labels that are cut off or overlap.
+ * of the smallest text in each, and the labels that are cut off or overlap. The last picture is
+ * the manual's `flight-recorder.png`.
  */
 
+import { globSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Page } from 'playwright-core';
 import { ALL_MACHINES } from '../../../machines/all.ts';
+import { SAMPLE_EVERY_MS } from '../../../src/agent/recording/flight-recorder.ts';
+import { killProgram, pause, startProgram, until } from '../program.ts';
 import { startBrowser } from './browser.ts';
 import { legibilityOf, openInspector, show, showChart, startInspectedDemo } from './inspector.ts';
 
@@ -24,6 +29,39 @@ const VIEWS = {
 const [folder = 'dist/pictures', ...named] = process.argv.slice(2);
 const browser = await startBrowser();
 const demo = await startInspectedDemo(3);
+
+/** Stops a gateway for a while, and saves the recorded moment at which a link went down. */
+async function saveRecording(live: Page): Promise<void> {
+  const press = (name: string) =>
+    live.getByRole('group', { name: 'dc1' }).getByRole('button', { name }).click();
+  await show(live, ...VIEWS.concerns);
+  const cut = live.locator(`[data-concern^="${SERVER} "]`, { hasText: 'no way to dc1' }).first();
+  await press('Stop the gateway');
+  await cut.waitFor();
+  await press('Start again');
+  await cut.waitFor({ state: 'detached' });
+  // The recorders write what has followed within this time.
+  await pause(SAMPLE_EVERY_MS);
+  const program = startProgram([
+    'inspect',
+    '-print',
+    ...globSync(`${demo.folder}/*/data/*server*`),
+  ]);
+  try {
+    const url = () => /http:\S+/.exec(program.lines.join('\n'))?.[0];
+    await until('the address', 60_000, () => url() !== undefined);
+    const { page } = await openInspector(browser, url() ?? '');
+    await page
+      .locator('.incident', { hasText: `link.dc1: down${SERVER}` })
+      .last()
+      .click();
+    await page.locator('[data-drawn="link legible"]').waitFor();
+    await page.screenshot({ path: join(folder, 'flight-recorder.png') });
+  } finally {
+    await killProgram(program);
+  }
+}
+
 try {
   const { page, faults } = await openInspector(browser, demo.url);
   const save = async (name: string): Promise<void> => {
@@ -43,6 +81,7 @@ try {
     await showChart(page, id, SERVER);
     await save(`chart-${id}`);
   }
+  await saveRecording(page);
   if (faults.length > 0) throw new Error(faults.join('\n'));
 } finally {
   await Promise.all([browser.close(), demo.stop()]);
