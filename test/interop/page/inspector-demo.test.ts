@@ -6,6 +6,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SAMPLE_EVERY_MS } from '../../../src/agent/recording/flight-recorder.ts';
 import { CONCERNS } from '../../../src/api/inspector/concerns.ts';
+import { START_MS } from '../../../src/api/inspector/recorded/incidents.ts';
 import { killProgram, pause, skipLoudly, startProgram, until } from '../program.ts';
 import { CHROMIUM, startBrowser, takePicture, WAIT } from './browser.ts';
 import {
@@ -132,6 +133,8 @@ describe.skipIf(CHROMIUM === undefined)('a demo with three servers in each datac
   }, 150_000);
 
   it('shows an election in the recording of its winner as it does live, with the counts of gossip', async () => {
+    // The winner may be the server that has just started again, whose first troubles are no incidents.
+    await pause(START_MS);
     await showConcerns();
     await expect.poll(() => serversIn('leader › leading'), WAIT).toHaveLength(1);
     const [leader = ''] = await serversIn('leader › leading');

@@ -14,7 +14,7 @@ import { type StepActor, stepActorOf } from './steps.ts';
 /** An actor that retries leaves its bad state for each attempt, which is no recovery. */
 const SAME_INCIDENT_MS = 30_000;
 /** Many actors begin without what they need, such as a tunnel that has not been dialed yet. */
-const START_MS = 15_000;
+export const START_MS = 15_000;
 
 /** Nodes are collected one after another. Those whose recordings end this close ran to the end. */
 export const SAME_END_MS = 60_000;
