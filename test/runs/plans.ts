@@ -130,6 +130,7 @@ export function freshStages(seed: number): readonly Stage[] {
       name: 'faults that stay',
       command: npmRun('sim:everything', ...from, '--lasting', '--seeds', '12'),
     },
+    { name: 'rights', command: npmRun('sim:everything', ...from, '--rights', '--seeds', '12') },
     { name: 'fuzz', command: npmRun('fuzz', ...from, '--seconds', '300') },
   ];
   return [[steps]];

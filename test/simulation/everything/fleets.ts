@@ -11,6 +11,11 @@ import {
   Violation,
 } from './scene.ts';
 
+/** Each device is the program at this port on the host of its site. */
+export const DEVICE_PORT = 4430;
+/** The auth method of the groups of people. */
+export const PROVIDER = 'sso';
+
 const BY_HAND = /would undo a change by hand/;
 
 /** Further blocks of a file, for one run. */
@@ -20,7 +25,13 @@ export interface Blocks {
 }
 
 export function fleetOf(scene: Scene, hub: Datacenter): Fleet {
-  const fleet = scene.fleets.get(hub) ?? { grants: [], suspended: [] };
+  const fleet = scene.fleets.get(hub) ?? {
+    grants: [],
+    suspended: [],
+    clinics: new Set(),
+    devices: new Map(),
+    people: new Set(),
+  };
   scene.fleets.set(hub, fleet);
   return fleet;
 }
@@ -43,16 +54,29 @@ export function findSuspendedRoute(scene: Scene, key: string): Route | undefined
 }
 
 /** All files allow `reports`, and each has a caller of the federation that only it allows. */
-function textOfFile(hub: Datacenter, { grants, suspended }: Fleet, more: Blocks): string {
+function textOfFile(hub: Datacenter, fleet: Fleet, more: Blocks): string {
+  const { grants, suspended, clinics, devices, people } = fleet;
   const sites = [...new Set(grants.map(({ site }) => site))];
   const services = grants.map(({ service }) => {
     const own = grants.filter((one) => one.service === service);
     const ofSites = own.map(({ caller, site }) => `${caller}@${site}`);
     return [service, { allow: [...ofSites, 'reports', `audit-${hub.name}`] }] as const;
   });
+  const expose = Object.fromEntries(
+    [...devices].map(([name, allow]) => [name, { to: `${DEVICE_PORT}`, allow }]),
+  );
+  const groups = [...people].map((name) => [
+    name,
+    { method: PROVIDER, selector: `${name} in list.groups` },
+  ]);
   return JSON.stringify({
     hub: hub.name,
-    group: { ...(sites.length > 0 && { outlets: { sites, suspended } }), ...more.group },
+    ...(people.size > 0 && { people: Object.fromEntries(groups) }),
+    group: {
+      ...(sites.length > 0 && { outlets: { sites, suspended } }),
+      ...(clinics.size > 0 && { clinics: { sites: [...clinics], expose } }),
+      ...more.group,
+    },
     service: { ...Object.fromEntries(services), ...more.service },
   });
 }

@@ -12,6 +12,9 @@
  *     --lasting         play faults that stay, and demand that the healthy hosts go on working
  *     --leader NAME     like --lasting, but plays only this lasting fault, on the primary's leader;
  *                       may be repeated
+ *     --rights          play rights of all forms, which are withdrawn before restores and promotions;
+ *                       with --lasting among faults that stay
+ *     --act NAME        like --rights, but plays only this act, such as "restore home"; may be repeated
  *     --images NAME     play old images: primary, hub, spoke, site, removals, access, rotated, unseen or ordinary
  *     --rotations NAME  play rotations under dense calls, without faults: tokens or secrets
  *     --bug NAME        plant a bug of ../mutants first
@@ -30,6 +33,8 @@ import {
   Tally,
   wholeNumber,
 } from './report.ts';
+import { parseAct } from './rights/acts.ts';
+import { type RightsOptions, rightsFlags } from './rights/play.ts';
 import { parseRotations } from './rotations.ts';
 import { bundleWorker, Player } from './simulated/player.ts';
 import type { Result } from './simulated/worker.ts';
@@ -47,11 +52,14 @@ const { values: options, positionals: named } = parseArgs({
     rotations: { type: 'string' },
     bug: { type: 'string' },
     lasting: { type: 'boolean', default: false },
+    rights: { type: 'boolean', default: false },
+    act: { type: 'string', multiple: true, default: [] },
     leader: { type: 'string', multiple: true, default: [] },
   },
 });
 
 const lasting = readLastingOptions();
+const rights = readRightsOptions();
 const { images } = options;
 const rotations = options.rotations === undefined ? undefined : parseRotations(options.rotations);
 const modeFlags = listModeFlags();
@@ -65,7 +73,15 @@ function readLastingOptions(): LastingOptions | undefined {
   return { leaderFaults: options.leader.map(parseFaultName) };
 }
 
+function readRightsOptions(): RightsOptions | undefined {
+  if (!options.rights && options.act.length === 0) return undefined;
+  if (options.with !== undefined || options.leader.length > 0)
+    throw new Error('--with and --leader do not apply to the play of rights. Use --act.');
+  return { isLasting: options.lasting, acts: options.act.map(parseAct) };
+}
+
 function listModeFlags(): readonly string[] {
+  if (rights !== undefined) return rightsFlags(rights);
   if (rotations !== undefined) return [`--rotations=${rotations}`];
   return images === undefined ? lastingFlags(lasting) : [`--images=${images}`];
 }
@@ -93,7 +109,7 @@ async function job(): Promise<void> {
         const seed = waiting.shift();
         if (seed === undefined) return;
         const withLogs = options.logs !== undefined;
-        report(await player.play({ seed, lasting, images, rotations, withLogs }));
+        report(await player.play({ seed, lasting, rights, images, rotations, withLogs }));
       }
     } finally {
       player.close();

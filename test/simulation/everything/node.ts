@@ -18,6 +18,15 @@ export interface NodePlan {
   readonly wanPort?: number | undefined;
   /** The configuration of a node that is set up by hand, and so runs `mobius agent`. */
   readonly agentConfig?: object | undefined;
+  /** Further blocks of its configuration, which the operator also gives to its successor. */
+  readonly blocks?: object | undefined;
+}
+
+/** A call that a service has answered. `caller` is as the records name it. */
+export interface AnsweredCall {
+  readonly caller: string;
+  readonly service: string;
+  readonly atMs: number;
 }
 
 export class Node implements NodePlan {
@@ -28,6 +37,9 @@ export class Node implements NodePlan {
   readonly agentConfig: object | undefined;
   readonly host: Host;
   readonly dataDir: string;
+  /** The calls of the judge that the services on this node have answered. */
+  readonly answered: AnsweredCall[] = [];
+  blocks: object | undefined;
   isReady = false;
   /** The number of its processes so far. */
   starts = 0;
@@ -54,6 +66,7 @@ export class Node implements NodePlan {
     this.wanName = plan.wanName;
     this.wanPort = plan.wanPort ?? GATEWAY_PORT;
     this.agentConfig = plan.agentConfig;
+    this.blocks = plan.blocks;
     this.host = host;
     this.dataDir = `${host.home}/data`;
     if (plan.wanName !== undefined) scene.stage.name(plan.wanName, host);
@@ -69,14 +82,21 @@ export class Node implements NodePlan {
     return [`-node=${this.name}`, `-address=${this.host.address}`, ...gateway];
   }
 
+  noteAnswer(caller: string, service: string): void {
+    this.answered.push({ caller, service, atMs: this.#scene.stage.nowMs() });
+  }
+
+  writeSettings(): Promise<void> {
+    const settings = { ...this.#scene.stage.settings, ...this.agentConfig, ...this.blocks };
+    return this.host.files.write(`${this.host.home}/settings.json`, JSON.stringify(settings));
+  }
+
   /**
    * Runs `start` with the flags of a setup, such as `-join`, and repeats that if a fault kills it.
    * Resolves when the node is ready, with the exit code 0, or when the command has refused.
    */
   async setUp(flags: readonly string[]): Promise<Outcome> {
-    const { files, home } = this.host;
-    const settings = JSON.stringify({ ...this.#scene.stage.settings, ...this.agentConfig });
-    const written = files.write(`${home}/settings.json`, settings);
+    const written = this.writeSettings();
     const isWritten = await written.then(() => true).catch(() => false);
     if (!isWritten) return { exit: 1, stdout: '', stderr: 'the settings cannot be written' };
     for (let stdout = ''; ;) {

@@ -19,7 +19,7 @@ type Place = Node | Datacenter;
 export function nodeAt(scene: Scene, place: Place, random = scene.random): Node {
   if ('host' in place) return place;
   const servers = serversOf(place);
-  const ready = servers.filter(({ isReady }) => isReady);
+  const ready = servers.filter((one) => one.isReady && !scene.avoided.includes(one));
   return scene.pick(ready.length > 0 ? ready : servers, random) as Node;
 }
 
@@ -32,7 +32,7 @@ export function run(scene: Scene, node: Node, line: Line): Promise<Outcome> {
   ]);
 }
 
-function wordsAt(node: Node, [command, ...rest]: Line): readonly string[] {
+export function wordsAt(node: Node, [command, ...rest]: Line): readonly string[] {
   // Only a node of `start` notes in its data directory how commands reach it.
   const place = node.agentConfig === undefined ? [`-data-dir=${node.dataDir}`] : [];
   return [...command.split(' '), ...place, ...rest];

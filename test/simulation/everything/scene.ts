@@ -38,12 +38,21 @@ export interface Route {
   state: 'works' | 'changing' | 'closing' | 'denied';
   /** The fleet's file of its hub allows it, so no command may change its intention. */
   readonly isOfFile?: boolean;
+  /** Absent for a TCP port at both ends. `calling.ts` makes the calls of each form. */
+  readonly form?: 'udp' | 'device' | 'laptop' | 'token';
+  /** For the form `token`: the secret with which the caller runs `reach -stdio`. */
+  readonly token?: string;
 }
 
 /** What the fleet's file of a hub says. */
 export interface Fleet {
   readonly grants: { readonly site: string; readonly caller: string; readonly service: string }[];
   suspended: readonly string[];
+  /** The sites that have the devices, and the callers of each device. */
+  readonly clinics: Set<string>;
+  readonly devices: Map<string, readonly string[]>;
+  /** The groups of the people who log in at a provider. */
+  readonly people: Set<string>;
 }
 
 /** What a command has reported, and what must therefore hold whenever the status is green. */
@@ -98,6 +107,10 @@ export class Scene {
   readonly losses: Loss[] = [];
   /** The number of faults that are under way, and when the last one ended. */
   faults = { open: 0, endedMs: 0 };
+  /** The hosts with a fault that stays, while the operator works around them. */
+  avoided: readonly Node[] = [];
+  /** Runs when an operation has made the backup or the snapshot that it will go back to. */
+  afterBackup: ((owner: Datacenter) => Promise<void>) | undefined;
   #numbers = 0;
   #awaitingCommand: (() => void)[] = [];
   #violate: (error: unknown) => void = () => {};

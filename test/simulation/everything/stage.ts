@@ -3,6 +3,8 @@
  * `simulated/` implements it with the simulator, and `real/` with processes in namespaces.
  */
 
+import type { LaptopFiles } from '../../../src/federation/laptops/files.ts';
+
 /** How a command has ended. */
 export interface Outcome {
   readonly exit: number;
@@ -60,6 +62,8 @@ export interface Files {
 /** A connection to a program of `serve`. */
 export interface HeldCall {
   isOpen(): boolean;
+  /** Resolves with the program's first line, which is the name of its host; '' if that does not come within some seconds. */
+  readGreeting(): Promise<string>;
   /** Asks the program for another line, and resolves with whether that comes within some seconds. */
   answersAgain(): Promise<boolean>;
   close(): void;
@@ -90,12 +94,20 @@ export interface Host {
   call(port: number): Promise<string>;
   /** Connects to a port of 127.0.0.1, which may need a name, and keeps the connection. Only the simulator has this. */
   hold?(port: number, name?: string): Promise<HeldCall>;
-  /** Sends each datagram at a port of 127.0.0.1 back, until the host's process ends. */
+  /** Answers each datagram at a port of 127.0.0.1 for good, with the name of the host and that datagram. */
   serveUdp?(port: number): void;
   /** Keeps one socket that sends to such a port. */
   holdUdp?(port: number): Promise<HeldCall>;
   /** The same for a command with `reach -stdio`, whose standard input stays open. */
   holdStdio?(words: readonly string[], token?: string): Promise<HeldCall>;
+
+  /** What `mobius login` stores on this host. Only the simulator has this. */
+  readonly laptopFiles?: LaptopFiles;
+  /**
+   * Whether a process has ended before it had to save what it knew at `atMs`. It has `graceMs` for that,
+   * while its disk works. Only the simulator has this.
+   */
+  mayHaveLost?(atMs: number, graceMs: number): boolean;
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void;
   /** Ends the process at once. Its peers get no reset, and writes without an fsync may be lost. */

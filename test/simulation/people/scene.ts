@@ -1,16 +1,14 @@
 /** A hub with clinics, and people whose provider is a key of the test. */
 
-import { generateKeyPairSync, sign } from 'node:crypto';
 import { expect } from 'vitest';
-import { HOUR_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { SECOND_MS } from '../../../src/base/time.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { findLine, SimulatedLaptop } from '../laptops/laptop.ts';
 import { FleetScene } from '../sites/fleet-scene.ts';
 import type { SiteScene } from '../sites/scene.ts';
+import { describeAuthMethod, signBearerToken } from './bearer-tokens.ts';
 
 export const LONG = { timeout: 600_000 };
-
-const KEYS = generateKeyPairSync('ed25519');
 
 export const PEOPLE = `
 people "it"      { method = "sso", selector = "it in list.groups" }
@@ -39,13 +37,7 @@ export class PeopleScene {
   /** The hub exposes `db`, and has the auth method `sso`. */
   static async start(seed: number): Promise<PeopleScene> {
     const people = new PeopleScene(await FleetScene.start(seed));
-    const Config = {
-      JWTValidationPubKeys: [KEYS.publicKey.export({ type: 'spki', format: 'pem' })],
-      JWTSupportedAlgs: ['EdDSA'],
-      ClaimMappings: { name: 'name' },
-      ListClaimMappings: { groups: 'groups' },
-    };
-    await people.ask('PUT', '/v1/acl/auth-method', { Name: 'sso', Type: 'jwt', Config });
+    await people.ask('PUT', '/v1/acl/auth-method', describeAuthMethod('sso'));
     await people.scene.eventually(() => people.ask('GET', '/v1/agent/health/service/name/db'));
     await people.pass(SECOND_MS);
     return people;
@@ -61,24 +53,10 @@ export class PeopleScene {
     return host;
   }
 
-  bearerToken(email: string, groups: readonly string[], more = {}): string {
-    const iat = Math.floor(this.scene.hub.host.world.clock.now() / SECOND_MS);
-    const claims = {
-      sub: email,
-      email,
-      email_verified: true,
-      groups,
-      iat,
-      exp: iat + HOUR_MS / SECOND_MS,
-    };
-    const part = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
-    const text = `${part({ alg: 'EdDSA' })}.${part({ ...claims, ...more })}`;
-    return `${text}.${sign(null, Buffer.from(text), KEYS.privateKey).toString('base64url')}`;
-  }
-
   /** Resolves with the secret of the session. */
   async logIn(email: string, groups: readonly string[]): Promise<string> {
-    const body = { AuthMethod: 'sso', BearerToken: this.bearerToken(email, groups) };
+    const nowMs = this.scene.hub.host.world.clock.now();
+    const body = { AuthMethod: 'sso', BearerToken: signBearerToken(email, groups, nowMs) };
     return (await this.ask('POST', '/v1/acl/login', body, '')).SecretID;
   }
 

@@ -1,16 +1,9 @@
 /** Gives people their rights on laptops, and withdraws them in each of the declared ways. */
 
 import { MINUTE_MS } from '../../../src/base/time.ts';
-import type { Node } from '../everything/node.ts';
+import { addLaptop, inviteGuest, openPort, runOnLaptop } from '../everything/laptops.ts';
 import { insist } from '../everything/operator.ts';
-import {
-  callerAt,
-  expose,
-  firstServer,
-  type Holder,
-  type Service,
-  type Setting,
-} from './setting.ts';
+import { callerAt, expose, type Holder, type Service, type Setting } from './setting.ts';
 import type { Grant } from './ways.ts';
 
 type How = 'remove' | 'expire' | 'logout' | 'deny' | 'delete';
@@ -20,28 +13,13 @@ async function addGuest(setting: Setting, group: string, service: Service, lasti
   const { scene, from } = setting;
   const number = scene.number();
   const name = `guest${number}`;
-  const { stdout } = await insist(scene, from, [
-    'people invite',
-    `-for=${lasting}`,
-    `-group=${group}`,
-    name,
-  ]);
+  const login = await inviteGuest(scene, from, name, [`-for=${lasting}`, `-group=${group}`]);
   const invitedAtMs = scene.stage.nowMs();
-  const host = scene.stage.host(`laptop-${number}`);
-  const run = (words: readonly string[]) =>
-    scene.until(`"mobius ${words[0]}" on ${host.name}`, async () => {
-      const { exit, stderr } = await host.run(words);
-      return exit === 0 ? undefined : stderr;
-    });
-  await run(stdout.trim().split(' ').slice(1));
-  const node: Node = Object.assign(Object.create(firstServer(from)), { name: host.name, host });
+  const node = addLaptop(scene, from, number);
+  const run = (words: readonly string[]) => runOnLaptop(scene, node, words);
+  await run(login);
   const holder: Holder = { name, node, service, port: 15_000 + number, token: undefined };
-  const target = `${service.name}.${service.node.datacenter.name}`;
-  await scene.until(`The first call of ${name}`, async () => {
-    const { stdout, stderr } = await host.run(['reach', '-stdio', target]);
-    return stdout.trim() === service.node.name ? undefined : stderr;
-  });
-  host.begin(['reach', target, `${holder.port}`]);
+  await openPort(scene, { from: node, to: service.node, service: service.name, port: holder.port });
   return { holder, run, invitedAtMs };
 }
 

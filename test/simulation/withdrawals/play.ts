@@ -5,6 +5,7 @@
 
 import { SECOND_MS } from '../../../src/base/time.ts';
 import { RIGHTS, type Use, type WayToWithdraw } from '../../../src/model/rights.ts';
+import { WITHDRAWN_MS } from '../everything/checks/withdrawn.ts';
 import { type Scene, storyTime, Violation } from '../everything/scene.ts';
 import type { Outcome } from '../everything/stage.ts';
 import { HARMLESS, type HarmlessChange } from './harmless.ts';
@@ -19,8 +20,6 @@ import {
 import { type Trial, USES } from './uses.ts';
 import { exposeFor, tokenHolder, WAYS } from './ways.ts';
 
-/** The promise: so long after its withdrawal, no use of a right works. */
-const WITHDRAWN_MS = 5 * SECOND_MS;
 /** The mean pause between two tries of a bystander. */
 const BYSTANDER_PAUSE_MS = 700;
 /** At the end of a play, all withdrawn rights are tried again after this time, which outlasts caches. */

@@ -6,6 +6,7 @@
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { SHARED_RENEWAL_MS } from '../../../src/mesh/proxy/upstream.ts';
 import type { Use } from '../../../src/model/rights.ts';
+import { WITHDRAWN_MS } from '../everything/checks/withdrawn.ts';
 import type { Node } from '../everything/node.ts';
 import { addDatacenter, addNode, found } from '../everything/operations/join.ts';
 import { answerOf, ask, insist } from '../everything/operator.ts';
@@ -17,7 +18,6 @@ import { tokenHolder } from './ways.ts';
 
 /** A server that hears of a withdrawal has a minute to get it, and gossip takes some seconds. */
 const BEHIND_MS = MINUTE_MS + 10 * SECOND_MS;
-const WITHDRAWN_MS = 5 * SECOND_MS;
 
 const PLAYS = {
   'cut-off-server': cutOffServer,

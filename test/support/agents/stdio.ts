@@ -25,13 +25,15 @@ export function withEmptyStream<Given extends Terminal>(terminal: Given): Given 
 export function openStream() {
   let input: Parameters<StandardStream['listen']>[0] | undefined;
   let wake = (_: true): void => {};
+  let output = '';
   const stream: StandardStream = {
     isTerminal: false,
     ignoresHangUp: false,
     listen(listener) {
       input = listener;
     },
-    write() {
+    write(chunk) {
+      output += Buffer.from(chunk).toString();
       wake(true);
       return true;
     },
@@ -44,6 +46,7 @@ export function openStream() {
       ...terminal,
       openStream: () => stream,
     }),
+    output: () => output,
     nextOutput: () => new Promise<true>((resolve) => (wake = resolve)),
     type: (chunk: Uint8Array) => input?.data(chunk),
     end: () => input?.end(),

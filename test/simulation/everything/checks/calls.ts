@@ -4,6 +4,7 @@
  */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
+import { callOnce } from '../calling.ts';
 import { isSuspended } from '../fleets.ts';
 import { type Route, type Scene, Violation } from '../scene.ts';
 import { problemsNow } from './status.ts';
@@ -21,8 +22,8 @@ export function textOfRoute({ caller, from, service, to }: Route): string {
 /** Makes calls, and resolves with what is wrong about them. */
 export async function wrongCall(route: Route, tries: number): Promise<string | undefined> {
   for (let made = 0; made < tries; made += 1) {
-    const { state, from, to, port } = route;
-    const answer = await from.host.call(port);
+    const { state, to } = route;
+    const answer = await callOnce(route);
     if (route.state !== state || state === 'changing') return undefined;
     if (answer === (state === 'works' ? to.host.name : '')) continue;
     if (state === 'denied') throw new Violation(`A denied call has passed: ${textOfRoute(route)}.`);

@@ -1,6 +1,7 @@
 /** The open connections of untrusted sites must outlive an election in their hub, and in the site itself. */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
+import { holdCall } from '../calling.ts';
 import { findLeader } from '../lasting/core.ts';
 import { ask } from '../operator.ts';
 import { type Datacenter, type Route, type Scene, serversOf, Violation } from '../scene.ts';
@@ -25,7 +26,7 @@ export async function checkElections(scene: Scene): Promise<void> {
     routes.flatMap((route) =>
       Array.from({ length: CONNECTIONS }, async () => ({
         route,
-        call: await route.from.host.hold?.(route.port),
+        call: await holdCall(route),
       })),
     ),
   );

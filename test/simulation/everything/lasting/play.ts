@@ -113,7 +113,7 @@ export function isByHand(seed: number): boolean {
   return seed % BY_HAND_EVERY === 0;
 }
 
-function drawLayout(scene: Scene): Layout {
+export function drawLayout(scene: Scene): Layout {
   const large = scene.pick(['hub', 'spoke', 'site', undefined] as const);
   const hasSecondHub = large === 'hub' || large === undefined;
   return {
@@ -141,7 +141,7 @@ interface Round {
   readonly random: SeededRandom;
 }
 
-async function drawRound(scene: Scene, number: number): Promise<Round> {
+export async function drawRound(scene: Scene, number: number): Promise<Round> {
   // With a source of its own, a seed keeps its faults when the timing of the product changes.
   const random = createSeededRandom(`${scene.seed} round ${number}`);
   const shares = await shareWithAll(scene);
@@ -166,7 +166,11 @@ async function drawRound(scene: Scene, number: number): Promise<Round> {
 }
 
 /** Begins the faults, heals the core, demands its work a minute later, and only then ends the other faults. */
-async function playRound(scene: Scene, { lasting, passing, shares, random }: Round): Promise<void> {
+export async function playRound(
+  scene: Scene,
+  { lasting, passing, shares, random }: Round,
+  afterWork?: (core: readonly Node[]) => Promise<void>,
+): Promise<void> {
   const { stage } = scene;
   const beginAll = (faults: Round['lasting']) =>
     [...faults].map(([node, name]) => beginFault(scene, node, name, random));
@@ -183,6 +187,7 @@ async function playRound(scene: Scene, { lasting, passing, shares, random }: Rou
   await stage.pause(RECOVERY_MS);
   try {
     await demandWork(scene, listWork(scene, core, shares));
+    if (afterWork) await afterWork(core);
   } finally {
     for (const end of lastingEnds) end();
   }

@@ -82,12 +82,14 @@ export function listWork(
       .flatMap(hostIn)
       .map((node) => makeBackup(scene, node)),
     ...scene.routes
-      .filter(
-        ({ state, from, to }) =>
-          state === 'works' && healthy.includes(from) && healthy.includes(to),
-      )
+      .filter((route) => route.state === 'works' && isAmong(route, healthy))
       .map(callService),
   ];
+}
+
+/** No fault strikes a laptop. */
+export function isAmong({ form, from, to }: Route, healthy: readonly Node[]): boolean {
+  return (form === 'laptop' || healthy.includes(from)) && healthy.includes(to);
 }
 
 /** Members read each other, and a hub reads its sites. Sites and peers read nobody. */

@@ -44,5 +44,6 @@ export async function backUpNow(scene: Scene, owner: Datacenter): Promise<number
   const name = new RegExp(`^${store} +saved and verified (\\S+?)\\.snap`, 'm').exec(stdout)?.[1];
   demand(name !== undefined, `"backup now" has left out ${store}:\n${stdout}`);
   owner.newestBackup = name ?? '';
+  if (scene.afterBackup) await scene.afterBackup(owner);
   return beganMs;
 }

@@ -1,12 +1,13 @@
 /** One host exposes a port, and another one reaches it. */
 
+import { DEVICE_PORT } from '../fleets.ts';
 import type { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
 import { insist } from '../operator.ts';
 import type { Route, Scene } from '../scene.ts';
 
 /** A route's port of `reach` is this much above its exposed port. */
-const REACH_ABOVE = 10_000;
+export const REACH_ABOVE = 10_000;
 
 /** How `-remove` refuses when it is repeated. */
 const GONE = /reaches nothing|no such sidecar|exposes no|not expose/;
@@ -50,22 +51,45 @@ export async function exposeEnd(scene: Scene, route: Route, allowed?: string): P
   const at = isForeign(route) ? `@${from.datacenter.name}` : '';
   const allow = allowed === undefined ? [] : [`-allow=${allowed}${at}`];
   serve(route);
-  await insist(scene, to, ['expose', ...allow, service, `${exposedPortOf(route)}`]);
+  if (route.form === 'device') return offerDevices(scene, to);
+  await insist(scene, to, ['expose', ...allow, service, portText(route, exposedPortOf(route))]);
 }
 
-export function exposedPortOf({ port }: Route): number {
-  return port - REACH_ABOVE;
+/** The fleet's file exposes a device, so its site only offers the port. */
+async function offerDevices(scene: Scene, node: Node): Promise<void> {
+  if (node.blocks !== undefined) return;
+  node.blocks = { follow: { clinics: { offers: [`127.0.0.1:${DEVICE_PORT}`] } } };
+  await scene.until(`Writing the settings of ${node.name}`, () =>
+    node.writeSettings().then(() => undefined, String),
+  );
+  await insist(scene, node, ['reload']);
+}
+
+function portText({ form }: Route, port: number): string {
+  return form === 'udp' ? `${port}/udp` : `${port}`;
+}
+
+export function exposedPortOf({ form, port }: Route): number {
+  return form === 'device' ? DEVICE_PORT : port - REACH_ABOVE;
 }
 
 export function serve(route: Route): void {
-  route.to.host.serve(exposedPortOf(route));
+  if (route.form === 'udp') route.to.host.serveUdp?.(exposedPortOf(route));
+  else route.to.host.serve(exposedPortOf(route));
+}
+
+/** The other forms call with a command that runs beside the agent, or without one. */
+function hasPortOnAgent({ form }: Route): boolean {
+  return form !== 'laptop' && form !== 'token';
 }
 
 export async function reachEnd(scene: Scene, route: Route): Promise<void> {
   const { from, to, caller, service, port } = route;
+  if (!hasPortOnAgent(route)) return;
   const isNamed = isForeign(route) || scene.random.chance(0.5);
   const name = isNamed ? `${service}.${to.datacenter.name}` : service;
-  await insist(scene, from, ['reach', `-as=${caller}`, name, `${port}`]);
+  const target = route.form === 'device' ? '-all' : name;
+  await insist(scene, from, ['reach', `-as=${caller}`, target, portText(route, port)]);
 }
 
 /** Before hosts go for good, the operator removes the other ends of their routes, except of `kept`. */
@@ -80,8 +104,16 @@ export async function disconnect(
   );
   scene.routes = scene.routes.filter((route) => !ending.includes(route));
   scene.endedRoutes.push(...ending);
-  for (const { from, to, service, port } of ending) {
-    if (!leaving.includes(from)) await insist(scene, from, ['reach', '-remove', `${port}`], GONE);
-    if (!leaving.includes(to)) await insist(scene, to, ['expose', '-remove', service], GONE);
+  for (const route of ending) {
+    const { from, to, service, port, form } = route;
+    if (!leaving.includes(from) && hasPortOnAgent(route))
+      await insist(scene, from, ['reach', '-remove', portText(route, port)], GONE);
+    const isNeeded = form === 'device' || scene.routes.some((one) => isShared(one, route));
+    if (!leaving.includes(to) && !isNeeded)
+      await insist(scene, to, ['expose', '-remove', service], GONE);
   }
+}
+
+function isShared(one: Route, other: Route): boolean {
+  return one.service === other.service && one.to === other.to;
 }

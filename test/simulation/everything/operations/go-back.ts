@@ -26,6 +26,7 @@ export const goBack: Operation = (scene, places) => {
       await insist(scene, saver, ['snapshot save', `${saver.host.home}/${name}`]);
       const snapshot = await saver.host.files.read(`${saver.host.home}/${name}`);
       await insist(scene, datacenter, ['kv put', key, '1']);
+      if (scene.afterBackup) await scene.afterBackup(datacenter);
       const meanwhile = scene.pick([expel, rotate, undefined])?.(scene, places);
       if (meanwhile) scene.say(`Meanwhile the operator ${meanwhile.text}.`);
       await meanwhile?.run();

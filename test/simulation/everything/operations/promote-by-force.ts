@@ -1,5 +1,6 @@
 /** The primary is lost. Another datacenter takes its role, and removes it. It returns, and must stay out. */
 
+import { laptopsAt } from '../laptops.ts';
 import type { Operation } from '../operation.ts';
 import { insist } from '../operator.ts';
 import { disconnect } from './expose.ts';
@@ -15,7 +16,7 @@ export const promoteByForce: Operation = (scene, places) => {
   return {
     text: `has lost ${primary.name}, and makes ${next.name} the primary by force`,
     async run() {
-      await disconnect(scene, primary.nodes);
+      await disconnect(scene, [...primary.nodes, ...laptopsAt(scene, primary)]);
       const switchOn = switchOff(scene, primary.nodes);
       const line = ['federation promote', '-yes', '-force', next.name] as const;
       const { stdout } = await insist(scene, next, line);

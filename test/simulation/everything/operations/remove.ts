@@ -1,5 +1,6 @@
 /** A datacenter or an untrusted site is removed. Its hosts go on running, and must stay out. */
 
+import { laptopsAt } from '../laptops.ts';
 import type { Operation } from '../operation.ts';
 import { ask, insist, nodeAt } from '../operator.ts';
 import type { Datacenter, Scene } from '../scene.ts';
@@ -25,7 +26,7 @@ export async function removeDatacenter(scene: Scene, removed: Datacenter): Promi
   );
   const working = ofSite.filter(({ state }) => state === 'works');
   for (const route of working) route.state = 'changing';
-  await disconnect(scene, nodes, ofSite);
+  await disconnect(scene, [...nodes, ...laptopsAt(scene, removed)], ofSite);
   scene.datacenters = scene.datacenters.filter((one) => one !== removed);
   const more = kind === 'site' ? [] : ['-delete-tokens'];
   await insist(scene, scene.primary, ['federation remove', '-yes', ...more, name]);

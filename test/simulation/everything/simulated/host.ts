@@ -9,19 +9,12 @@ import { monitorCommand } from '../../../../src/cli/commands/monitor.ts';
 import { startCommand } from '../../../../src/cli/commands/start.ts';
 import { openProcessLog } from '../../../../src/cli/process-log.ts';
 import { runCommandLine } from '../../../../src/cli/run.ts';
+import { LaptopFiles } from '../../../../src/federation/laptops/files.ts';
 import { dialError, systemError } from '../../../../src/world/errors.ts';
 import { pause } from '../../../../src/world/pause.ts';
 import type { DiskFault } from '../../../../src/world/simulated/disk.ts';
 import type { SimulatedHost } from '../../../../src/world/simulated/simulation.ts';
-import type {
-  ByteStream,
-  Clock,
-  Disk,
-  Endpoint,
-  Network,
-  TimerId,
-  World,
-} from '../../../../src/world/world.ts';
+import type { Clock, Disk, Network, TimerId, World } from '../../../../src/world/world.ts';
 import { openStream, withEmptyStream } from '../../../support/agents/stdio.ts';
 import { createMemoryTerminal } from '../../../support/agents/terminal.ts';
 import { type AgentAtWork, createSimulatedClient } from '../../../support/whole/agent-client.ts';
@@ -40,13 +33,11 @@ import type {
 import { KILLED } from '../stage.ts';
 import { agentWithGateway, type NodeSurroundings } from './agent-with-gateway.ts';
 import { commandClient, commandsIn } from './commands.ts';
+import { ASK_AGAIN, CALL_MS, Programs } from './programs.ts';
 
 const REQUEST_MS = 15 * SECOND_MS;
-const CALL_MS = 5 * SECOND_MS;
 /** Two tries of five seconds, as glibc makes by default. */
 const LOOKUP_MS = 10 * SECOND_MS;
-/** A served port answers this byte with its line once more. No other caller sends it. */
-const ASK_AGAIN = 0x05;
 
 interface Running {
   readonly signals: EventEmitter;
@@ -59,13 +50,18 @@ export class HostInSimulator implements Host {
   readonly address: string;
   readonly home = '/home';
   readonly files: Files;
+  readonly laptopFiles: LaptopFiles;
   /** What all its processes have logged. */
   readonly log: string[] = [];
   readonly #machine: SimulatedHost;
   /** It outlasts the processes of this host, as do the commands that use it. */
   readonly #clock: Clock;
   readonly #disk: Disk;
-  readonly #ports: number[] = [];
+  readonly #programs: Programs;
+  /** When a process has ended without the chance to save what it knew. */
+  readonly #abruptEndsMs: number[] = [];
+  /** The times in which the disk was full or hung. */
+  readonly #diskFailures: { readonly fromMs: number; untilMs: number }[] = [];
   #running: Running | undefined;
   /** The disk operations that wait; absent while the disk works. */
   #hung: (() => void)[] | undefined;
@@ -76,8 +72,10 @@ export class HostInSimulator implements Host {
     this.address = address;
     this.#machine = machine;
     this.#clock = clock;
+    this.#programs = new Programs(machine, clock);
     const disk = machine.disk.door((ms, run) => void clock.setTimeout(run, ms));
     this.#disk = disk;
+    this.laptopFiles = new LaptopFiles(disk, `${this.home}/laptop`);
     this.files = {
       below: async (directory) => machine.disk.files.filter((at) => at.startsWith(`${directory}/`)),
       read: (path) => disk.readFile(path).then(Buffer.from, () => undefined),
@@ -176,7 +174,7 @@ export class HostInSimulator implements Host {
       monitorCommand(world.disk, (stop) => interrupts.push(stop)),
     ];
     const onInterrupt = (stop: () => void): void => void interrupts.push(stop);
-    const laptop = { world, directory: `${this.home}/laptop`, onInterrupt };
+    const laptop = { world, directory: this.laptopFiles.directory, onInterrupt };
     const outcome = (exit: number) => ({
       exit,
       stdout: terminal.stdout(),
@@ -219,89 +217,23 @@ export class HostInSimulator implements Host {
   }
 
   serve(port: number): void {
-    if (this.#ports.includes(port)) return;
-    this.#ports.push(port);
-    this.#listen(port);
-  }
-
-  #listen(port: number): void {
-    void this.#machine.world.network.listenTcp({ address: '127.0.0.1', port }, (stream) => {
-      const greet = (): void => void stream.write(Buffer.from(`${this.name}\n`));
-      const data = (chunk: Uint8Array): void => {
-        if (chunk.length === 1 && chunk[0] === ASK_AGAIN) greet();
-      };
-      stream.listen({ data, end: () => stream.end() });
-      greet();
-    });
-  }
-
-  call(port: number): Promise<string> {
-    return new Promise((resolve) => {
-      let open: ByteStream | undefined;
-      let received = '';
-      const over = (): void => {
-        this.#clock.clearTimeout(timer);
-        resolve(received.endsWith('\n') ? received.trimEnd() : '');
-        open?.destroy();
-      };
-      const timer = this.#clock.setTimeout(over, CALL_MS);
-      const data = (chunk: Uint8Array): void => {
-        received += Buffer.from(chunk).toString();
-        if (received.endsWith('\n')) over();
-      };
-      const to = { host: '127.0.0.1', port, timeoutMs: CALL_MS };
-      this.#machine.world.network.connectTcp(to).then((stream) => {
-        open = stream;
-        stream.listen({ data, end: over, closed: over });
-      }, over);
-    });
-  }
-
-  async hold(port: number, name?: string): Promise<HeldCall> {
-    const to = { host: '127.0.0.1', port, timeoutMs: CALL_MS };
-    const stream = await this.#machine.world.network.connectTcp(to);
-    let isOpen = true;
-    let wake = (): void => {};
-    await new Promise<void>((resolve) => {
-      wake = resolve;
-      const over = (): void => {
-        isOpen = false;
-        wake();
-      };
-      let received = '';
-      const data = (chunk: Uint8Array): void => {
-        received += Buffer.from(chunk).toString();
-        if (name === undefined || /^HTTP\/1.1 200.*\r\n\r\n./s.test(received)) wake();
-      };
-      stream.listen({ data, end: over, closed: over });
-      if (name !== undefined) stream.write(Buffer.from(`CONNECT ${name}:80 HTTP/1.1\r\n\r\n`));
-    });
-    const answersAgain = async (): Promise<boolean> => {
-      if (!isOpen) return false;
-      const answered = new Promise<boolean>((resolve) => (wake = () => resolve(isOpen)));
-      stream.write(Uint8Array.of(ASK_AGAIN));
-      return Promise.race([answered, pause(this.#clock, CALL_MS).then(() => false)]);
-    };
-    return { isOpen: () => isOpen, answersAgain, close: () => stream.destroy() };
+    this.#programs.serve(port);
   }
 
   serveUdp(port: number): void {
-    const received = (bytes: Uint8Array, from: Endpoint): void =>
-      void bound.then((socket) => socket.send(bytes, from));
-    const bound = this.#machine.world.network.bindUdp({ address: '127.0.0.1', port }, { received });
+    this.#programs.serveUdp(port);
   }
 
-  async holdUdp(port: number): Promise<HeldCall> {
-    const address = '127.0.0.1';
-    let received = (): void => {};
-    const { network } = this.#machine.world;
-    const socket = await network.bindUdp({ address, port: 0 }, { received: () => received() });
-    const answersAgain = (): Promise<boolean> => {
-      const answered = new Promise<boolean>((resolve) => (received = () => resolve(true)));
-      socket.send(Uint8Array.of(ASK_AGAIN), { address, port });
-      return Promise.race([answered, pause(this.#clock, CALL_MS).then(() => false)]);
-    };
-    return { isOpen: () => true, answersAgain, close: () => void socket.close() };
+  call(port: number): Promise<string> {
+    return this.#programs.call(port);
+  }
+
+  hold(port: number, name?: string): Promise<HeldCall> {
+    return this.#programs.hold(port, name);
+  }
+
+  holdUdp(port: number): Promise<HeldCall> {
+    return this.#programs.holdUdp(port);
   }
 
   async holdStdio(words: readonly string[], token?: string): Promise<HeldCall> {
@@ -311,12 +243,16 @@ export class HostInSimulator implements Host {
     const answer = () =>
       Promise.race([stream.nextOutput(), ended, pause(this.#clock, CALL_MS).then(() => false)]);
     await answer();
+    const readGreeting = async (): Promise<string> => {
+      while (/^[^\n]+$/.test(stream.output()) && (await answer()));
+      return /^(.*)\n/.exec(stream.output())?.[1] ?? '';
+    };
     const answersAgain = (): Promise<boolean> => {
       const answered = answer();
       if (isOpen) stream.type(Uint8Array.of(ASK_AGAIN));
       return answered;
     };
-    return { isOpen: () => isOpen, answersAgain, close: stream.end };
+    return { isOpen: () => isOpen, readGreeting, answersAgain, close: stream.end };
   }
 
   signal(signal: 'SIGTERM' | 'SIGKILL'): void {
@@ -343,7 +279,27 @@ export class HostInSimulator implements Host {
     this.#hung?.splice(0);
     this.#machine[how]();
     running?.end(exit);
-    for (const port of this.#ports) this.#listen(port);
+    this.#programs.restart();
+    const nowMs = this.#clock.monotonic();
+    const isDiskFailing = this.#diskFailures.some(({ untilMs }) => untilMs > nowMs);
+    if (exit === KILLED || isDiskFailing) this.#abruptEndsMs.push(nowMs);
+  }
+
+  mayHaveLost(atMs: number, graceMs: number): boolean {
+    let savedMs = atMs + graceMs;
+    for (const { fromMs, untilMs } of this.#diskFailures) {
+      if (fromMs < savedMs && untilMs > atMs) savedMs = Math.max(savedMs, untilMs + graceMs);
+    }
+    return this.#abruptEndsMs.some((endMs) => endMs >= atMs && endMs < savedMs);
+  }
+
+  #noteDiskFailure(undo: Undo): Undo {
+    const failure = { fromMs: this.#clock.monotonic(), untilMs: Number.POSITIVE_INFINITY };
+    this.#diskFailures.push(failure);
+    return () => {
+      failure.untilMs = this.#clock.monotonic();
+      undo();
+    };
   }
 
   /** The simulator freezes for a given time, which is extended until the fault ends. */
@@ -360,9 +316,9 @@ export class HostInSimulator implements Host {
     const { disk } = this.#machine;
     const before = disk.settings;
     disk.settings = { ...before, capacityBytes: 1 };
-    return () => {
+    return this.#noteDiskFailure(() => {
       disk.settings = before;
-    };
+    });
   }
 
   /** Lets single operations of the disk fail. */
@@ -376,10 +332,10 @@ export class HostInSimulator implements Host {
   hangDisk(): Undo {
     const waiting: (() => void)[] = [];
     this.#hung = waiting;
-    return () => {
+    return this.#noteDiskFailure(() => {
       this.#hung = undefined;
       for (const run of waiting) this.#machine.world.clock.setTimeout(run, 0);
-    };
+    });
   }
 
   shiftClock(ms: number): Undo {

@@ -9,6 +9,7 @@ import { type LastingOptions, playLasting } from '../lasting/play.ts';
 import { type Pair, playPair } from '../pairs.ts';
 import { play } from '../play.ts';
 import type { Played } from '../report.ts';
+import { playRights, type RightsOptions } from '../rights/play.ts';
 import { playRotations, type Rotations } from '../rotations.ts';
 import { Scene, Violation } from '../scene.ts';
 import { parseOnce } from './parse-once.ts';
@@ -23,6 +24,8 @@ export interface Order {
   readonly rotations?: Rotations | undefined;
   /** Plays faults that stay. */
   readonly lasting?: LastingOptions | undefined;
+  /** Plays rights that are granted and withdrawn. */
+  readonly rights?: RightsOptions | undefined;
   /** Plays only these rows of the manual's table of what still works after a failure. */
   readonly failures?: readonly string[];
   /** Plays only this one of the plays with old images. */
@@ -50,6 +53,7 @@ function playOrder(scene: Scene, order: Order): Promise<void> {
   const { pair, rotations, lasting, failures, images, withdrawals } = order;
   if (order.situation !== undefined) return playSituation(scene, order.situation);
   if (withdrawals !== undefined) return playWithdrawals(scene, withdrawals);
+  if (order.rights !== undefined) return playRights(scene, order.rights);
   if (pair !== undefined) return playPair(scene, pair);
   if (rotations !== undefined) return playRotations(scene, rotations);
   if (lasting !== undefined) return playLasting(scene, lasting);

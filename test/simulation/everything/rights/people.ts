@@ -1,0 +1,193 @@
+/** The rights of guests, and of people who log in at a provider. */
+
+import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
+import { describeAuthMethod, signBearerToken } from '../../people/bearer-tokens.ts';
+import { targetOf } from '../calling.ts';
+import { textOfRoute } from '../checks/calls.ts';
+import { applyFleet, fleetOf, PROVIDER } from '../fleets.ts';
+import { addLaptop, inviteGuest, openPort, runOnLaptop } from '../laptops.ts';
+import { exposeEnd } from '../operations/expose.ts';
+import { answerOf, insist } from '../operator.ts';
+import { type Datacenter, type Route, type Scene, Violation } from '../scene.ts';
+import {
+  addRoute,
+  type Grant,
+  homeOf,
+  hostIn,
+  newPort,
+  placesCalledFrom,
+  type Right,
+} from './right.ts';
+import { byDenial } from './services.ts';
+
+/** It outlasts a play, also by a clock that is three hours ahead. */
+const LONG = '-for=24h';
+const SHORT_MS = MINUTE_MS;
+
+/** Two people, each on a new laptop, and a new service for them. It allows nobody yet. */
+async function addPeople(scene: Scene, hub: Datacenter, nameOf: (number: number) => string) {
+  const to = hostIn(scene, placesCalledFrom(scene, hub));
+  const port = newPort(scene);
+  const ends = { form: 'laptop', service: `wiki${port}`, port, to } as const;
+  const addPerson = (number: number) =>
+    addRoute(scene, { ...ends, caller: nameOf(number), from: addLaptop(scene, hub, number) });
+  const routes = [addPerson(scene.number()), addPerson(scene.number())] as const;
+  await exposeEnd(scene, routes[0]);
+  return routes;
+}
+
+function bareName({ caller }: Route): string {
+  return caller.slice(caller.indexOf(':') + 1);
+}
+
+/** The session stays on the laptop, so each later call of the route tries whether it is back. */
+function byRemoval(scene: Scene, route: Route): Right {
+  const line = ['people remove', '-if-exists', bareName(route)] as const;
+  const run = () => insist(scene, scene.primary, line);
+  return { text: `removes ${route.caller}`, routes: [route], endsSession: true, run };
+}
+
+/** A copy of the session's token is put back afterwards, as a thief would have one. */
+function byLogout(scene: Scene, route: Route): Right {
+  const { laptopFiles } = route.from.host;
+  const run = async (): Promise<void> => {
+    const copy = await laptopFiles?.readSession();
+    await runOnLaptop(scene, route.from, ['logout']);
+    if (copy) await laptopFiles?.saveSession(copy);
+  };
+  return { text: `lets ${route.caller} log out`, routes: [route], endsSession: true, run };
+}
+
+/** Resolves with the words of the login. */
+function invite(scene: Scene, route: Route, lasting: string) {
+  const flags = [lasting, `-allow=${targetOf(route)}`];
+  return inviteGuest(scene, route.from.datacenter, bareName(route), flags);
+}
+
+async function logIn(scene: Scene, route: Route, login: readonly string[]): Promise<void> {
+  await runOnLaptop(scene, route.from, login);
+  await openPort(scene, route);
+  route.state = 'works';
+}
+
+function addGuests(scene: Scene): Promise<readonly [Route, Route]> {
+  const hub = scene.pick(scene.members.filter(({ kind }) => kind === 'hub')) as Datacenter;
+  return addPeople(scene, hub, (number) => `guest:bob${number}`);
+}
+
+export const grantGuest: Grant = async (scene) => {
+  const [route, neighbour] = await addGuests(scene);
+  for (const one of [route, neighbour]) await logIn(scene, one, await invite(scene, one, LONG));
+  claimNothingElse(scene, neighbour);
+  return scene.random.chance(0.5) ? byRemoval(scene, route) : byLogout(scene, route);
+};
+
+/**
+ * Invites a guest, who logs in when the result is called. If a backup is made between the two, a restore
+ * could bring back the used invitation.
+ */
+export async function inviteLateGuest(scene: Scene): Promise<() => Promise<void>> {
+  const hub = homeOf(scene);
+  const number = scene.number();
+  const [own, other] = [addLaptop(scene, hub, number), addLaptop(scene, hub, scene.number())];
+  const login = await inviteGuest(scene, hub, `late${number}`, [LONG, '-group=visitors']);
+  return async () => {
+    await runOnLaptop(scene, own, login);
+    scene.claims.set(`invitation ${number}`, {
+      text: `the line of late${number} works once`,
+      doubt: async () => {
+        if ((await other.host.run(login)).exit !== 0) return undefined;
+        throw new Violation(`The used invitation of late${number} has worked again.`);
+      },
+    });
+  };
+}
+
+/** A guest whose time is the shortest that the command takes. */
+export const grantShortVisit: Grant = async (scene) => {
+  const [route, neighbour] = await addGuests(scene);
+  await logIn(scene, neighbour, await invite(scene, neighbour, LONG));
+  const beganMs = scene.stage.nowMs();
+  const login = await invite(scene, route, `-for=${SHORT_MS}ms`);
+  // The end is rounded up to a whole second.
+  const endMs = scene.stage.nowMs() + SHORT_MS + SECOND_MS;
+  await logIn(scene, route, login);
+  scene.beside(callUntilEnd(scene, route, beganMs + SHORT_MS));
+  return {
+    text: `waits until the time of ${route.caller} is over`,
+    routes: [route],
+    endsByClock: true,
+    run: () => scene.stage.pause(Math.max(0, endMs - scene.stage.nowMs())),
+  };
+};
+
+/** The guest must be able to call until shortly before the end. */
+async function callUntilEnd(scene: Scene, route: Route, endMs: number): Promise<void> {
+  await scene.stage.pause(endMs - SECOND_MS - scene.stage.nowMs());
+  const answer = await route.from.host.call(route.port);
+  if (route.state === 'works') route.state = 'changing';
+  if (answer !== route.to.host.name)
+    throw new Violation(`A second before the time is over, ${textOfRoute(route)} fails.`);
+}
+
+/** The people of a group in the fleet's file. A laptop logs in only by OIDC, so the judge stores the session. */
+export const grantPerson: Grant = async (scene) => {
+  const hub = homeOf(scene);
+  const { people } = fleetOf(scene, hub);
+  if (people.size === 0) {
+    const body = JSON.stringify(describeAuthMethod(PROVIDER));
+    await answerOf(scene, hub, { method: 'PUT', path: '/v1/acl/auth-method', body });
+  }
+  const group = `staff${scene.number()}`;
+  people.add(group);
+  await applyFleet(scene, hub);
+  const routes = await addPeople(scene, hub, (number) => `person:ann${number}@example.com`);
+  const [route, neighbour] = routes;
+  await exposeEnd(scene, route, `people:${group}`);
+  for (const one of routes) await logInAtProvider(scene, one, group);
+  claimNothingElse(scene, neighbour);
+  const way = scene.pick([byRemoval, byLogout, byDenial]) ?? byRemoval;
+  return way(scene, route);
+};
+
+async function logInAtProvider(scene: Scene, route: Route, group: string): Promise<void> {
+  const { datacenter, host } = route.from;
+  const name = bareName(route);
+  const { text } = await answerOf(scene, datacenter, { path: '/v1/internal/people/hub' });
+  const { Addresses, Authority, NowMs } = JSON.parse(text);
+  const BearerToken = signBearerToken(name, [group], NowMs);
+  const body = JSON.stringify({ AuthMethod: PROVIDER, BearerToken });
+  const path = '/v1/acl/login';
+  const login = await answerOf(scene, datacenter, { token: '', method: 'POST', path, body });
+  const hub = { datacenter: datacenter.name, addresses: Addresses, authority: Authority };
+  await host.laptopFiles?.requireWritable();
+  const token = JSON.parse(login.text).SecretID;
+  await host.laptopFiles?.saveSession({ hub, token, name, isGuest: false });
+  await openPort(scene, route);
+  route.state = 'works';
+}
+
+/** People call only what an intention for their name or group allows. */
+function claimNothingElse(scene: Scene, { from, to, service, caller }: Route): void {
+  scene.claims.set(`limits of ${caller}`, {
+    text: `${caller} calls only ${service}`,
+    doubt: async () => {
+      const other = scene.routes.findLast(
+        (one) =>
+          one.form !== 'udp' && one.service !== service && one.to.datacenter === to.datacenter,
+      );
+      if (other === undefined) return undefined;
+      const { stdout } = await from.host.run(['reach', '-stdio', targetOf(other)]);
+      if (stdout === '') return undefined;
+      throw new Violation(`${caller} has called ${other.service}, which no intention allows.`);
+    },
+  });
+}
+
+/** After `start -restore` has ended all sessions of a hub, its guests are invited again under their names. */
+export async function inviteAgain(scene: Scene, routes: readonly Route[]): Promise<void> {
+  for (const route of routes.filter(({ caller }) => caller.startsWith('guest:'))) {
+    route.state = 'changing';
+    await logIn(scene, route, await invite(scene, route, LONG));
+  }
+}
