@@ -55,7 +55,8 @@ export class End {
     const read = closer.reading && this.#readAll(closer.reading);
     await this.#follow(closer.steps);
     const outcome = ending === 'in order' ? await read : undefined;
-    // On loopback, a few bytes have arrived when their write returns.
+    // On loopback, a few bytes have arrived when their write returns. With a slow line's queue and busy
+    // cores, plain TCP itself loses them in about one of 5,000 such calls, so repeat a script that differs so.
     if (this.#sent > SMALL_BYTES / 4 && ending !== 'in order') {
       await new Promise<void>((resolve) => new SendQueue(this.#fd, resolve));
     }
