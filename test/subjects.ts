@@ -59,7 +59,7 @@ const TABLE = {
     paths: `
       migrations/ state/ fsm interop/store/ interop/consul/store interop/consul/snapshots server/comparison/`,
     names: `snapshot comparison data-comparison`,
-    also: `simulation/catalog/check-states`,
+    also: `simulation/catalog/check-states simulation/everything/rights.test.ts`,
     isFoundation: true,
     playsRaft: true,
   },
@@ -188,7 +188,8 @@ const TABLE = {
       config-entry connect- discovery-chain intention envoy expose permit sidecar own-sidecar
       troubleshoot api-gateway dataplanes callers calls. call-collector whois`,
     also: `simulation/access/callers simulation/rotation/renewals
-      simulation/everything/rotations.test.ts simulation/withdrawals/behind.test.ts`,
+      simulation/everything/rotations.test.ts simulation/withdrawals/behind.test.ts
+      simulation/everything/rights.test.ts`,
     sample: 'simulation/mesh/mesh-followers',
   },
   peering: {

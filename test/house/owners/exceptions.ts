@@ -55,6 +55,8 @@ export const SHARED_VALUES: Reasons = {
   TunnelSession: PART_OF_PATHS,
   TunnelStream: PART_OF_PATHS,
   Subflow: 'it belongs to one TunnelSession, and is closed by whatever closes that',
+  FrameSender:
+    'it belongs to one TunnelSession, and sends its last resets for whatever closes that',
   ResumableStreams: PART_OF_PATHS,
   WindowBudget: PART_OF_PATHS,
   LaneEnd: PART_OF_PATHS,
