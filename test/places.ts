@@ -46,7 +46,6 @@ export const SECOND_QUEUE = `
  */
 export const SLOW_SIMULATIONS = `
   backups/damaged-files consensus/data-comparison consensus/refused-registrations
-  diagnosis/large-status events/replay everything/rights federation/hub-moves
-  federation/new-address
-  idle/bad-days idle/disk idle/full-disk idle/new-address idle/spoke people/oidc-sessions
+  diagnosis/large-status events/replay everything/rights federation/hub-moves federation/new-address
+  idle/bad-days idle/disk idle/full-disk idle/new-address idle/site idle/spoke people/oidc-sessions
   sites/line-bytes sites/quiet-calls tunnels/spoke-copies`;
