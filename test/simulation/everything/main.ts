@@ -75,8 +75,9 @@ function readLastingOptions(): LastingOptions | undefined {
 
 function readRightsOptions(): RightsOptions | undefined {
   if (!options.rights && options.act.length === 0) return undefined;
-  if (options.with !== undefined || options.leader.length > 0)
-    throw new Error('--with and --leader do not apply to the play of rights. Use --act.');
+  const others = [options.with, options.images, options.rotations, ...options.leader];
+  if (others.some((one) => one !== undefined))
+    throw new Error('--rights and --act do not go with --with, --images, --rotations or --leader.');
   return { isLasting: options.lasting, acts: options.act.map(parseAct) };
 }
 

@@ -32,8 +32,8 @@ export const PAIRS: readonly Pair[] = [
   ).sort((a, b) => LAST.indexOf(a) - LAST.indexOf(b)),
 ];
 
-/** An operation may choose by chance to do nothing. */
-const TRIES = 20;
+/** How often an operation is offered, since each time it may draw that it does nothing. */
+export const TRIES = 20;
 
 export function playPair(scene: Scene, pair: Pair): Promise<void> {
   return Promise.race([pair === 'refusals' ? refuse(scene) : operate(scene, pair), scene.violated]);

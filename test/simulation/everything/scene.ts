@@ -51,7 +51,7 @@ export interface Fleet {
   /** The sites that have the devices, and the callers of each device. */
   readonly clinics: Set<string>;
   readonly devices: Map<string, readonly string[]>;
-  /** The groups of the people who log in at a provider. */
+  /** The groups that people get when they log in with an identity provider. */
   readonly people: Set<string>;
 }
 

@@ -13,7 +13,7 @@ export interface Withdrawal {
   readonly text: string;
   /** The routes that depend on the right. */
   readonly routes: readonly Route[];
-  /** Resolves when the operator has been told that the right is withdrawn. */
+  /** Runs the command that withdraws the right, and resolves when that has reported success. */
   run(): Promise<unknown>;
 }
 

@@ -1,4 +1,4 @@
-/** The rights of guests, and of people who log in at a provider. */
+/** Grants and withdraws the access of guests, and of people who log in with an identity provider. */
 
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
 import { describeAuthMethod, signBearerToken } from '../../people/bearer-tokens.ts';
@@ -83,8 +83,8 @@ export const grantGuest: Grant = async (scene) => {
 };
 
 /**
- * Invites a guest, who logs in when the result is called. If a backup is made between the two, a restore
- * could bring back the used invitation.
+ * Invites a guest, and returns a function that logs the guest in. A backup from before that login has the
+ * unused invitation, and its restore must not make that usable again.
  */
 export async function inviteLateGuest(scene: Scene): Promise<() => Promise<void>> {
   const hub = homeOf(scene);

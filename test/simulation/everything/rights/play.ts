@@ -17,6 +17,7 @@ import type { Operation } from '../operation.ts';
 import { OPERATIONS, type OperationName } from '../operations/all.ts';
 import { sendCopies } from '../operations/back-up.ts';
 import { addDatacenter, addNode, found } from '../operations/join.ts';
+import { TRIES } from '../pairs.ts';
 import { carryOut, playAct } from '../play.ts';
 import { type Datacenter, type Route, type Scene, Violation } from '../scene.ts';
 import { ACTS, type Act, type Place, ROLES, splitAct } from './acts.ts';
@@ -33,8 +34,6 @@ import { grantDevice, grantPort, grantToken } from './services.ts';
 const DRAWN_ACTS = 2;
 /** In the other acts, no fault can excuse a right that is back for a moment. */
 const FAULTS_CHANCE = 0.7;
-/** An operation may choose by chance to do nothing. */
-const TRIES = 20;
 
 const GRANTS: readonly Grant[] = [
   (scene) => grantPort(scene),
@@ -102,7 +101,7 @@ function listWorking({ routes }: Scene): readonly Route[] {
   return routes.filter(({ state }) => state === 'works');
 }
 
-/** The hosts with faults that stay cannot be told of a withdrawal, and must not hold it up. */
+/** Withdraws the rights while some hosts stay broken. The calls between the healthy hosts must end in time. */
 async function withdrawInCore(scene: Scene): Promise<void> {
   const rights = await grantAll(scene);
   await playRound(scene, await drawRound(scene, 1), async (core) => {

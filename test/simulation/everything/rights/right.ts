@@ -15,7 +15,7 @@ export interface Right extends Withdrawal {
   readonly endsSession?: boolean;
 }
 
-/** Grants a right, and the same one to a neighbour who keeps it. */
+/** Grants a right to two callers. The result withdraws it from one, and the other must not be affected. */
 export type Grant = (scene: Scene) => Promise<Right>;
 
 /** The hub of the sites. It has the fleet's file, and no operation removes it. */

@@ -58,7 +58,7 @@ export class HostInSimulator implements Host {
   readonly #clock: Clock;
   readonly #disk: Disk;
   readonly #programs: Programs;
-  /** When a process has ended without the chance to save what it knew. */
+  /** The times at which a process was killed, and so could not save its latest records. */
   readonly #abruptEndsMs: number[] = [];
   /** The times in which the disk was full or hung. */
   readonly #diskFailures: { readonly fromMs: number; untilMs: number }[] = [];
