@@ -25,6 +25,7 @@ import { type SoakedNode, startNodes } from './soak-federation/nodes.ts';
 const [SERVICE_PORT, FIRST_PORT, FIRST_GUEST_PORT] = [19_100, 19_101, 19_200];
 /** Guests overlap, and take so many ports and names in rotation. Each new name would keep its address for good. */
 const GUESTS = 4;
+const ANSWER_MS = 30 * SECOND_MS;
 const SAMPLES = 12;
 const GROWTH_MAX = 1.1;
 
@@ -78,7 +79,12 @@ async function openWays(hub: Host, nodes: readonly SoakedNode[]): Promise<readon
 async function call({ title, port, standing }: Way): Promise<void> {
   counts.calls += 1;
   standing.write('ping');
-  if (!(await isEchoed(port))) noteFailure(`a new call of ${title} has failed`);
+  const sentBytes = standing.bytesWritten;
+  const answered = isEchoed(port);
+  // A call that hangs has failed too, so both are judged when their time is over.
+  await pause(ANSWER_MS);
+  if (!(await Promise.race([answered, false]))) noteFailure(`a new call of ${title} has failed`);
+  if (standing.bytesRead < sentBytes) noteFailure(`the open call of ${title} does not answer`);
 }
 
 /** The guest's `reach` ends by itself with the session. */
@@ -112,6 +118,17 @@ function report(samples: readonly Gauges[]): readonly string[] {
   });
 }
 
+/** Prints how often the nodes have logged each warning and error, since these explain a failure. */
+function reportComplaints(nodes: readonly SoakedNode[]): void {
+  const complaints = nodes.flatMap(({ kind, program }) =>
+    program.lines
+      .filter((line) => /"level":"?(warn|error|[45]0)/.test(line))
+      .map((line) => ({ title: `${kind}: ${/"msg":"([^"]*)"/.exec(line)?.[1]}`, line })),
+  );
+  for (const [title, same] of Map.groupBy(complaints, (one) => one.title))
+    console.error(`${same.length} times ${title}, last as ${same.at(-1)?.line}`);
+}
+
 async function soak(): Promise<boolean> {
   await once(service.listen(SERVICE_PORT, '127.0.0.1'), 'listening');
   const { hub, nodes } = await startNodes(hosts, folder.path, Number(values.sites));
@@ -133,7 +150,10 @@ async function soak(): Promise<boolean> {
     console.error(`sample ${samples.length}: ${gauges.values().map(Math.round).toArray()}`);
   }
   timers.forEach(clearInterval);
+  // The last calls get their time as well.
+  await pause(ANSWER_MS + SECOND_MS);
   for (const { standing } of ways) standing.removeAllListeners('close').destroy();
+  reportComplaints(nodes);
   const growing = report(samples);
   console.log(`\n${counts.calls} calls, ${counts.logins} logins, ${counts.failures} failures`);
   for (const title of growing) console.log(`Still growing: ${title}`);
