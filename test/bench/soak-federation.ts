@@ -4,11 +4,11 @@
  * minute a guest logs in for two minutes, and a right is given and withdrawn. The nodes' certificates last
  * five minutes, and their logs and records are kept small, so that all of these turn over.
  *
- *     npm run bench -- soak-federation [--minutes 120] [--sites 10]
+ *     npm run bench -- soak-federation [--minutes 360] [--sites 10]
  *
  * The exit code is 1 after a failed call, or if a figure's peak in the last third of the time is a tenth
- * above that of the second third. In the first third, caches and logs reach their size. The ledger is pruned
- * once an hour, so a shorter run than two hours shows it as growing.
+ * above that of the second third. In the first third, caches and logs reach their size. The row of a session
+ * stays for up to two hours, and the sites' recorders fill for about three, so a shorter run shows these as growing.
  */
 
 import { once } from 'node:events';
@@ -31,7 +31,7 @@ const GROWTH_MAX = 1.1;
 
 const { values } = parseArgs({
   options: {
-    minutes: { type: 'string', default: '120' },
+    minutes: { type: 'string', default: '360' },
     sites: { type: 'string', default: '10' },
   },
 });
