@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync, readdirSync } from 'node:fs';
+import { appendFileSync, chmodSync, existsSync, readdirSync } from 'node:fs';
 import { onTestFinished, test } from 'vitest';
 import { ManualHosts } from '../manual-hosts.ts';
 import { stepsOf } from '../manual-pages.ts';
@@ -23,6 +23,8 @@ function startPostgres(address: string): void {
     ...(process.getuid?.() === 0 && { uid: NOBODY, gid: NOBODY }),
   };
   execFileSync(`${programs}/initdb`, ['-N', '-Atrust', '-Upostgres', 'data'], options);
+  // Here the database is on loopback, where each caller has an address of its own.
+  appendFileSync(`${folder.path}/data/pg_hba.conf`, 'host all all 127.64.0.0/10 trust\n');
   const server = spawn(`${programs}/postgres`, ['-Ddata', `-k${folder.path}`, `-h${address}`], {
     ...options,
     stdio: 'ignore',
