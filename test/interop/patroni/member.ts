@@ -18,7 +18,8 @@ export interface MemberOptions {
 
 /** PostgreSQL does not run as root; `nobody` has this user ID everywhere. */
 const NOBODY = 65_534;
-const PYTHON = '/usr/bin/python3';
+/** The system's Python, since `nobody` may not run one that is in a home directory. */
+export const PYTHON = '/usr/bin/python3';
 export const SCOPE = 'orders';
 /** The shortest TTL that Patroni allows for its lock. */
 export const LOCK_TTL_S = 20;

@@ -197,14 +197,15 @@ function fromConda(requirement: string, folder: string, program: string, ...flag
   );
 }
 
-/** A folder of Python packages for `PYTHONPATH`, which any Python of this version can use. */
-export function pythonPackages(...requirements: readonly string[]): Peer {
-  const path = join(INSTALLED, requirements.join('+'));
+/** A folder of Python packages for `PYTHONPATH`, compiled for `python`. The requirements are separated by blanks. */
+export function pythonPackages(requirements: string, python?: string): Peer {
+  const path = join(INSTALLED, `${requirements}${python ?? ''}`.replace(/[ /]/g, '+'));
   if (existsSync(path)) return { path };
   if (onPath('pip') === null) return { missing: 'pip is not installed' };
   const install = ['install', '--quiet', '--root-user-action=ignore', `--target=${path}.part`];
   return attempt(path, () => {
-    run('pip', [...install, ...requirements], tmpdir());
+    const chosen = python === undefined ? [] : [`--python=${python}`];
+    run('pip', [...chosen, ...install, ...requirements.split(' ')], tmpdir());
     renameSync(`${path}.part`, path);
   });
 }

@@ -8,12 +8,15 @@ import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type Maker, MixedDatacenter } from '../mixed-datacenter.ts';
-import { LOCK_TTL_S, Member, SCOPE } from '../patroni/member.ts';
+import { LOCK_TTL_S, Member, PYTHON, SCOPE } from '../patroni/member.ts';
 import { givenConsulPeer, pathOr, presentPeer, pythonPackages } from '../peers/find.ts';
 import { figure, NETWORK, temporaryFolder, until } from '../program.ts';
 
 const WHAT = 'PostgreSQL kept by Patroni';
-const PACKAGES = pathOr(WHAT, pythonPackages('patroni[consul]==4.1.5', 'psycopg[binary]==3.3.10'));
+const PACKAGES = pathOr(
+  WHAT,
+  pythonPackages('patroni[consul]==4.1.5 psycopg[binary]==3.3.10', PYTHON),
+);
 const POSTGRES = pathOr(WHAT, presentPeer('postgres'));
 const CONSUL = pathOr(`${WHAT} on a real Consul`, givenConsulPeer());
 const MAKERS: readonly Maker[] = CONSUL === null ? ['mobius'] : ['mobius', 'consul'];
