@@ -21,6 +21,8 @@ export interface Datacenter {
   nodes: readonly Node[];
   /** The name of its newest backup as the operator has noted it, without its ending. */
   newestBackup?: string;
+  /** The backup that its next restore names, although the store has later ones. It has no ending either. */
+  olderBackup?: string | undefined;
   /** Its removal has ended its shares, so their replicas have kept the keys as their own. */
   wasReadmitted?: boolean;
   /** Set by `backup to`. */

@@ -4,7 +4,7 @@ import type { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
 import { type Scene, serversOf } from '../scene.ts';
 import { backUpNow } from './back-up.ts';
-import { loseAndRestore } from './restore.ts';
+import { chooseIn, loseAndRestore } from './restore.ts';
 
 const directoryOf = ({ host }: Node): string => `${host.home}/share`;
 
@@ -41,5 +41,5 @@ async function mount(lost: Node, next: Node): Promise<string> {
     const content = await lost.host.files.read(path);
     await next.host.files.write(to + path.slice(from.length), content ?? '');
   }
-  return to;
+  return chooseIn(to, next.datacenter);
 }

@@ -63,10 +63,10 @@ export async function loseAndRestore(
 async function fromKeeper(scene: Scene, { datacenter, host }: Node): Promise<string> {
   const { keeper } = datacenter.copies as Copies;
   const { wanAddress } = nodeAt(scene, keeper);
-  if (wanAddress !== undefined) return `${keeper.name}@${wanAddress}`;
+  if (wanAddress !== undefined) return chooseIn(`${keeper.name}@${wanAddress}`, datacenter);
   const at = nodeAt(scene, keeper);
   const file = `${at.host.home}/${scene.number()}.snap.age`;
-  let name = datacenter.name;
+  let name = datacenter.olderBackup ? `${datacenter.olderBackup}.snap.age` : datacenter.name;
   await scene.until(`Fetching the newest backup of ${name}`, async () => {
     scene.commandBegins();
     const { exit, stderr } = await attempt(scene, at, ['backup fetch', `-output=${file}`, name]);
@@ -80,10 +80,16 @@ async function fromKeeper(scene: Scene, { datacenter, host }: Node): Promise<str
   return source;
 }
 
+/** The value of `-restore` for a store. Without a name, the command takes the newest backup. */
+export function chooseIn(store: string, { olderBackup }: Datacenter): string {
+  return olderBackup === undefined ? store : `${store}/${olderBackup}.snap.age`;
+}
+
 export async function flagsFor(scene: Scene, node: Node, fetch = fromKeeper) {
   const { datacenter, host, place, wanName } = node;
   await host.files.write(`${host.home}/recovery.key`, (datacenter.copies as Copies).recoveryKey);
   const source = await fetch(scene, node);
+  datacenter.olderBackup = undefined;
   // Without another datacenter, none can confirm that this one is lost.
   const isAlone = scene.members.length === 1 && datacenter === scene.primary;
   return [

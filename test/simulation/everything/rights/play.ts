@@ -15,7 +15,7 @@ import { drawLayout, drawRound, playRound } from '../lasting/play.ts';
 import { isAmong } from '../lasting/work.ts';
 import type { Operation } from '../operation.ts';
 import { OPERATIONS, type OperationName } from '../operations/all.ts';
-import { sendCopies } from '../operations/back-up.ts';
+import { backUpNow, sendCopies } from '../operations/back-up.ts';
 import { addDatacenter, addNode, found } from '../operations/join.ts';
 import { TRIES } from '../pairs.ts';
 import { carryOut, playAct } from '../play.ts';
@@ -138,10 +138,10 @@ async function withdrawInOperation(
   const rights = [...granted, await grantShortVisit(scene)];
   let sessions: readonly Route[] = [];
   const withdrawAll = async (restored?: Datacenter): Promise<void> => {
-    const due = rights.filter(({ onlyIn }) => restored === undefined || onlyIn !== restored);
     await logInLate();
-    await checkWithdrawals(scene, due, listWorking(scene));
-    for (const right of due) {
+    await checkWithdrawals(scene, rights, listWorking(scene));
+    if (restored !== undefined) await chooseOlderBackup(scene, restored);
+    for (const right of rights) {
       if (!mayReturn(right, restored, hasFaults)) continue;
       for (const route of right.routes) route.state = 'closing';
     }
@@ -167,6 +167,15 @@ async function withdrawInOperation(
   await Promise.race([withdrawn.promise, operated]);
   await suffer(() => operated);
   await inviteAgain(scene, sessions);
+}
+
+/**
+ * A withdrawal causes a backup, so the restore names the one from before all withdrawals. No other place has
+ * the ledger of a site, whose restore can learn of them only from a later backup.
+ */
+async function chooseOlderBackup(scene: Scene, restored: Datacenter): Promise<void> {
+  restored.olderBackup = restored.newestBackup;
+  if (restored.kind === 'site') await backUpNow(scene, restored);
 }
 
 /**

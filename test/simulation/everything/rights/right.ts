@@ -7,8 +7,6 @@ import type { Datacenter, Route, Scene } from '../scene.ts';
 
 /** A right that is granted, and the way in which the operator will withdraw it. */
 export interface Right extends Withdrawal {
-  /** Set if only a site stores the withdrawal. No other place could then tell its restore of it. */
-  readonly onlyIn?: Datacenter | undefined;
   /** Set if it ends at a time, which each host judges by its own clock. */
   readonly endsByClock?: boolean;
   /** Set if the withdrawal ends a session, which no restore may bring back even for a moment. */
@@ -48,8 +46,4 @@ export function newPort(scene: Scene): number {
 /** A caller, or a group of people, as the intentions at the route's service name it. */
 export function sourceAt(route: Route, name = route.caller): string {
   return isForeign(route) ? `${name}@${route.from.datacenter.name}` : name;
-}
-
-export function siteOf({ to: { datacenter } }: Route): Datacenter | undefined {
-  return datacenter.kind === 'site' ? datacenter : undefined;
 }

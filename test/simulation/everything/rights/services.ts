@@ -13,7 +13,6 @@ import {
   newPort,
   placesCalledFrom,
   type Right,
-  siteOf,
   sourceAt,
 } from './right.ts';
 
@@ -39,14 +38,14 @@ export async function grantPort(scene: Scene, form?: 'udp'): Promise<Right> {
 export function byDenial(scene: Scene, route: Route): Right {
   const line = ['intention create', '-replace', '-deny', sourceAt(route), route.service] as const;
   const run = () => insist(scene, route.to.datacenter, line);
-  return { text: `denies ${textOfRoute(route)}`, routes: [route], onlyIn: siteOf(route), run };
+  return { text: `denies ${textOfRoute(route)}`, routes: [route], run };
 }
 
 function byDeletion(scene: Scene, route: Route): Right {
   const line = ['intention delete', '-if-exists', sourceAt(route), route.service] as const;
   const text = `deletes the intention for ${textOfRoute(route)}`;
   const run = () => insist(scene, route.to.datacenter, line);
-  return { text, routes: [route], onlyIn: siteOf(route), run };
+  return { text, routes: [route], run };
 }
 
 /** Each site has the device under the same name. Two callers open it, each through one port for all services. */
