@@ -32,6 +32,7 @@ import { readable } from '../../src/server/endpoints/read.ts';
 import { clockEndpoint } from '../../src/server/endpoints/status.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { serverPortGrpc } from '../../src/server/grpc/services.ts';
+import { LeaderContact } from '../../src/server/people/leader-contact.ts';
 import { HandshakeQueue } from '../../src/server/port/handshake-queue.ts';
 import type { SitePort } from '../../src/server/sites/port.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
@@ -193,7 +194,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const barrier = withFounding(deps, primary.barrierFor('leader-duties'));
   const peering = peeringParts(base, raft, deps);
   const sites = siteParts(base, raft, rpc, deps, secrets.deps);
-  const people = new PeoplePort(base);
+  const people = new PeoplePort({ ...base, leader: new LeaderContact(deps) });
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);

@@ -22,6 +22,8 @@ const ADVICE: Partial<Record<TlsError['failure'], string>> = {
 
 export type LaptopWorld = Pick<World, 'network' | 'clock' | 'random' | 'disk' | 'proxies'>;
 
+type HostPort = ReturnType<typeof splitHostPort>;
+
 export class HubDialer {
   readonly #world: LaptopWorld;
   #hub: KnownHub;
@@ -42,34 +44,53 @@ export class HubDialer {
     this.#hub = hub;
   }
 
+  /** The addresses of the hub's gateways, the best first. */
+  get gateways(): readonly string[] {
+    const { addresses } = this.#hub;
+    return [...new Set([...addresses.filter((one) => one === this.#preferred), ...addresses])];
+  }
+
+  /** Takes the first gateway that completes the handshake. */
   async open(protocol: string, identity?: TlsIdentity): Promise<ByteStream> {
-    const { addresses, datacenter } = this.#hub;
-    const hops = [
-      ...new Set([...addresses.filter((one) => one === this.#preferred), ...addresses]),
-    ];
+    const hops = this.gateways;
     const outcome = await raceHops({
       clock: this.#world.clock,
       hops,
       headStartMs: () => HEAD_START_MS,
-      attempt: (address) => this.#openAt(address, protocol, identity),
+      attempt: (address) => this.#connect(splitHostPort(address), protocol, identity),
     });
     if (!Array.isArray(outcome)) {
       this.#preferred = outcome.hop;
       return outcome.stream;
     }
     const causes = outcome.map((error, at) => `${hops[at]}: ${textOf(error)}`).join('; ');
-    const [advice] = outcome.flatMap(
-      (one) => (one instanceof TlsError && ADVICE[one.failure]) || [],
-    );
-    const text = `cannot reach ${datacenter} (${causes})`;
-    throw new Error(advice === undefined ? text : `${text}. ${advice}`, { cause: outcome[0] });
+    throw this.#describeFailure(causes, outcome);
   }
 
-  async #openAt(address: string, protocol: string, identity: TlsIdentity | undefined) {
+  /**
+   * For a caller that chooses among the gateways by itself. The handshake of a call ends at the gateway,
+   * and so does not show whether that can deliver the call.
+   */
+  openAt(gateway: HostPort, protocol: string, identity?: TlsIdentity): Promise<ByteStream> {
+    return this.#connect(gateway, protocol, identity).catch((error: unknown) => {
+      throw this.#describeFailure(textOf(error), [error]);
+    });
+  }
+
+  #describeFailure(causes: string, errors: readonly unknown[]): Error {
+    const [advice] = errors.flatMap(
+      (one) => (one instanceof TlsError && ADVICE[one.failure]) || [],
+    );
+    const text = `cannot reach ${this.#hub.datacenter} (${causes})`;
+    return new Error(advice === undefined ? text : `${text}. ${advice}`, { cause: errors[0] });
+  }
+
+  async #connect({ host, port }: HostPort, protocol: string, identity: TlsIdentity | undefined) {
     const { network } = this.#world;
     const { datacenter, authority } = this.#hub;
     const plain = await network.connectTcp({
-      ...splitHostPort(address),
+      host,
+      port,
       timeoutMs: CONNECT_MS,
       ifResolverFails: 'last-addresses',
     });

@@ -8,7 +8,6 @@ import { textOf } from '../../base/errors/text.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { LaptopWorld } from '../../federation/laptops/dial.ts';
-import { addressOf } from '../../federation/laptops/files.ts';
 import { PEOPLE_CALL_ALPN } from '../../federation/laptops/protocol.ts';
 import { type HubSession, isSessionOver, readHubAnswer } from '../../federation/laptops/session.ts';
 import { createPersonRequest } from '../../model/people/request.ts';
@@ -85,13 +84,13 @@ export class LaptopCredentials {
     const { agent } = this;
     const { network, clock } = this.#world;
     const { dialer } = this.#session;
-    const gateway = splitHostPort(addressOf(dialer.hub));
-    const connectTcp: Network['connectTcp'] = () =>
-      dialer.open(PEOPLE_CALL_ALPN, this.#latest?.identity.leaf);
+    const listGateways = () => dialer.gateways.map((address) => splitHostPort(address));
+    const connectTcp: Network['connectTcp'] = (gateway) =>
+      dialer.openAt(gateway, PEOPLE_CALL_ALPN, this.#latest?.identity.leaf);
     return {
       agent,
       world: { ...this.#world, network: { ...network, connectTcp } },
-      createUpstream: (settings) => new HubUpstream({ agent, clock, gateway }, settings),
+      createUpstream: (settings) => new HubUpstream({ agent, clock, listGateways }, settings),
     };
   }
 

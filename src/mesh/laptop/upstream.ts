@@ -1,4 +1,7 @@
-/** The destinations of one service on a laptop. The hub names them, and its gateway is the only hop. */
+/**
+ * The destinations of one service on a laptop. The hub names them, and its gateways are the hops. So the
+ * sidecar's dialer judges a gateway by whether the service answers through it.
+ */
 
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
@@ -8,6 +11,7 @@ import { api } from '../../wire/http/api.ts';
 import { RecentReads } from '../../wire/http/recent-reads.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Destination } from '../proxy/destinations.ts';
+import { ATTEMPTS_MAX } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
 import { type IsShared, SHARED_RENEWAL_MS, type UpstreamSource } from '../proxy/upstream.ts';
 
@@ -27,36 +31,33 @@ const targetsAnswer = z.object({
 export interface HubUpstreamDeps {
   readonly agent: Pick<AgentHttp, 'lookUp'>;
   readonly clock: Clock;
-  /** Stands for all gateways of the hub. The laptop's network chooses among them. */
-  readonly gateway: Address;
+  /** The first has answered this laptop last. Its network may not reach the others. */
+  readonly listGateways: () => readonly Address[];
 }
+
+type Target = z.infer<typeof targetsAnswer>['Targets'][number];
 
 export class HubUpstream implements UpstreamSource {
   readonly #reads: RecentReads;
-  #known: readonly Destination[] = [];
+  readonly #listGateways: HubUpstreamDeps['listGateways'];
+  readonly #timeoutMs: number;
+  readonly #lack: string;
+  #targets: readonly Target[] = [];
   #problem = '';
 
-  constructor({ agent, clock, gateway }: HubUpstreamDeps, settings: UpstreamSettings) {
+  constructor({ agent, clock, listGateways }: HubUpstreamDeps, settings: UpstreamSettings) {
     const { name: service, peer, datacenter } = settings;
     const place = peer ?? datacenter;
     const path = api('GET /v1/internal/people/targets/{service}', { service, in: place });
+    this.#listGateways = listGateways;
+    this.#timeoutMs = settings.connectTimeoutMs;
+    this.#lack = `${place} has no service ${service} that you may call`;
     this.#reads = new RecentReads(clock);
     this.#reads.follow({
       ask: async () => targetsAnswer.parse(await agent.lookUp(path)),
       answered: ({ Targets }) => {
-        const lack = `${place} has no service ${service} that you may call`;
-        this.#problem = Targets.length === 0 ? lack : '';
-        this.#known = Targets.map(({ Service, Place, ServerName, URIs, RootPEMs }) => ({
-          hops: [{ ...gateway, weight: 1, datacenter: Place, service: Service }],
-          serverName: ServerName,
-          ...(RootPEMs?.length && {
-            trust: { rootsPem: RootPEMs, uris: URIs ?? [] },
-            ofPeer: { peer: Place, service: Service },
-          }),
-          isLocal: false,
-          throughGateways: true,
-          lack,
-        }));
+        this.#problem = Targets.length === 0 ? this.#lack : '';
+        this.#targets = Targets;
       },
       // The last answer stays in use, since gateways carry calls without their servers.
       failed: (error) => {
@@ -85,5 +86,28 @@ export class HubUpstream implements UpstreamSource {
   async latestDestinations(): Promise<readonly Destination[]> {
     await this.#reads.settled();
     return this.#known;
+  }
+
+  get #known(): readonly Destination[] {
+    const gateways = this.#listGateways();
+    return this.#targets.map(({ Service, Place, ServerName, URIs, RootPEMs }) => ({
+      // The others are tried only if the first is silent or fails.
+      hops: gateways.map((gateway, at) => ({
+        ...gateway,
+        weight: at === 0 ? 1 : 0,
+        datacenter: Place,
+        service: Service,
+      })),
+      // The dialer divides this time among the hops, and on a slow line each needs all of it.
+      connectTimeoutMs: this.#timeoutMs * Math.min(gateways.length, ATTEMPTS_MAX),
+      serverName: ServerName,
+      ...(RootPEMs?.length && {
+        trust: { rootsPem: RootPEMs, uris: URIs ?? [] },
+        ofPeer: { peer: Place, service: Service },
+      }),
+      isLocal: false,
+      throughGateways: true,
+      lack: this.#lack,
+    }));
   }
 }

@@ -33,7 +33,7 @@ import type { ConnectionPools } from './shared/pools.ts';
 import { type IsShared, ProxyUpstream, type UpstreamSource } from './upstream.ts';
 
 /** Addresses of one target that are tried for one connection. */
-const ATTEMPTS_MAX = 3;
+export const ATTEMPTS_MAX = 3;
 /** For so long after an early port has opened, and until a call has got through, a failed dial is repeated. */
 const EARLY = { forMs: 20_000, pauseMs: 250 } as const;
 

@@ -2,6 +2,7 @@
  * Ends the blocking queries that other agents have left waiting at this server, when it no longer
  * follows its leader. No change would wake them. They get an ordinary answer, as if their time were
  * over, and its `LastContact` makes their agent try another server (`src/rpc/outdated-replies.ts`).
+ * The connections of laptops end in the same way.
  */
 
 import { SECOND_MS } from '../../base/time.ts';

@@ -36,6 +36,7 @@ const SESSION_ROUTES: ReadonlySet<string> = new Set<OperationKey>([
 
 const LOGIN_BODY_BYTES_MAX = 16 * 1024;
 
+const UNKNOWN_SESSION = 'This server does not know that session yet. Try again.';
 const NO_SESSION = { refusal: textAnswer(403, ACL_NOT_FOUND, { [NO_SESSION_HEADER]: 'true' }) };
 
 export type Admission =
@@ -51,6 +52,7 @@ export type Admission =
 /** Never rejects. */
 export async function admitRequest(
   acls: HttpAcls | undefined,
+  leader: { readonly isLost: boolean },
   { method, target, headers, contentLength }: RawRequest,
 ): Promise<Admission> {
   if (acls === undefined) return refuse(403, 'People can log in only where ACLs are enabled.');
@@ -67,11 +69,13 @@ export async function admitRequest(
     await acls.resolve(token);
     const found = await acls.tokenOf?.(token);
     // The leader has confirmed a token that this server has not stored yet.
-    if (!found) return refuse(503, 'This server does not know that session yet. Try again.');
+    if (!found) return refuse(503, UNKNOWN_SESSION);
     if (!found.Person) return NO_SESSION;
     return { token, session: found.AccessorID, isAboutSession: SESSION_ROUTES.has(key) };
   } catch (error) {
     const text = textOf(error);
+    // A laptop takes a refusal as final, and this server may have missed the login.
+    if (text === ACL_NOT_FOUND && leader.isLost) return refuse(503, UNKNOWN_SESSION);
     return isRefusal(text) ? NO_SESSION : refuse(503, text);
   }
 }

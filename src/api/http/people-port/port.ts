@@ -47,6 +47,14 @@ export type ServedApi = Omit<ListenOptions<HttpContext>, 'at' | 'tls'> & {
 export interface PeoplePortDeps {
   readonly world: Pick<World, 'clock' | 'network'>;
   readonly tls: Pick<TlsConfigurator, 'incomingInsecure'>;
+  /** This server's contact with its leader, without which it is of little use to a laptop. */
+  readonly leader: {
+    readonly isLost: boolean;
+    /** Delays a handshake, so that one with any other server wins the race. */
+    yieldToOthers(): Promise<void>;
+    /** Calls `end` when the contact has long been lost, unless the returned function is called before. */
+    endWhenOutdated(end: () => void): () => void;
+  };
 }
 
 interface Connection {
@@ -95,7 +103,8 @@ export class PeoplePort {
 
   /** Takes over a connection whose ClientHello is still unread. Rejects if its handshake fails. */
   async serve(plain: ByteStream): Promise<void> {
-    const { clock, network } = this.#deps.world;
+    const { leader, world } = this.#deps;
+    const { clock, network } = world;
     const address = await takeSenderNote(clock, plain, HANDSHAKE_MS);
     const connection = {
       address,
@@ -106,16 +115,25 @@ export class PeoplePort {
     };
     const { over } = connection;
     const sender = senderOf(address);
-    const late = () => connection.session === '' && over.abort();
+    const end = () => over.abort();
+    const isLastResort = leader.isLost;
+    // A laptop that has found no better server stays for a while, and then looks again.
+    let stopWatching = isLastResort ? undefined : leader.endWhenOutdated(end);
+    const late = (): void => {
+      stopWatching ??= leader.endWhenOutdated(end);
+      if (connection.session === '') end();
+    };
     const timer = clock.setTimeout(late, WITHOUT_SESSION.lifeMs);
     this.#all.add(connection);
     try {
+      if (isLastResort) await leader.yieldToOthers();
       const stream = await this.#secure(plain);
       for (const oldest of this.#withoutSession.add(sender, connection)) oldest.over.abort();
       const accepted = (exchange: Http2Exchange) => this.#accept(connection, exchange);
       await network.http2Server(stream, accepted, { streamsMax: STREAMS_MAX, signal: over.signal });
     } finally {
       clock.clearTimeout(timer);
+      stopWatching?.();
       over.abort();
       this.#all.delete(connection);
       this.#withoutSession.remove(sender, connection);
@@ -170,7 +188,7 @@ export class PeoplePort {
     const { over } = connection;
     if (connection.unproven >= WITHOUT_SESSION.requests) over.abort();
     if (over.signal.aborted) return { refusal: emptyAnswer(429) };
-    const admission = await admitRequest(api.context.acls, request);
+    const admission = await admitRequest(api.context.acls, this.#deps.leader, request);
     if ('refusal' in admission || admission.session === '') connection.unproven += 1;
     else if (connection.session === '' && !over.signal.aborted) {
       connection.session = admission.session;
