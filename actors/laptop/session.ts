@@ -111,6 +111,10 @@ export class LaptopPort {
               doubted: () => sendBack({ type: 'session.doubted' }),
               failed: () => sendBack({ type: 'watch.failed' }),
             }),
+            credentials.watchRoots({
+              changed: (identity) => proxy.use(identity),
+              superseded: () => sendBack({ type: 'certificate.superseded' }),
+            }),
             watchRights(credentials.agent, undefined, (rights) => proxy.useRights(rights)),
           ];
           return () => {

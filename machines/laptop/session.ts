@@ -14,6 +14,8 @@ export const RETRY_FIRST_MS = SECOND_MS;
 export const RETRY_MAX_MS = 30 * SECOND_MS;
 /** Near the end of a session each certificate is shorter than the last. Renewals are at least this far apart. */
 export const RENEWAL_MIN_MS = 5 * SECOND_MS;
+/** A rotation leaves half a minute for all renewals. Those of laptops end earlier, so that one may be repeated. */
+const REPLACEMENT_MAX_MS = 20 * SECOND_MS;
 
 /** What the hub has answered. A renewal that has got no answer rejects. */
 export type Renewal =
@@ -26,6 +28,8 @@ export type LaptopSessionEvent =
   | { readonly type: 'call.waiting' }
   /** The hub has refused the token, or has given the person other groups. */
   | { readonly type: 'session.doubted' }
+  /** The hub now signs under another root or intermediate. */
+  | { readonly type: 'certificate.superseded' }
   /** The connection over which it follows the session has failed. */
   | { readonly type: 'watch.failed' }
   | { readonly type: 'shutdown' };
@@ -53,7 +57,7 @@ const s = setup({
     renew: fromPromise<Renewal>(async () => ({ outcome: 'over' })),
     /** Sends `clock.set`. */
     clock: fromCallback(() => {}),
-    /** Follows the session and the withdrawn certificates. It sends `session.doubted` and `watch.failed`. */
+    /** Follows the session, the roots and the withdrawn certificates, and sends what has changed or failed. */
     follow: fromCallback(() => {}),
   },
   actions: {
@@ -74,6 +78,8 @@ const s = setup({
     retry: ({ context }) =>
       doubledPauseMs(context.failures, RETRY_FIRST_MS, RETRY_MAX_MS) * (1 - context.spread / 2),
     recheck: ({ context }) => RENEWAL_MIN_MS * (1 + context.spread),
+    replacement: ({ context }) =>
+      RENEWAL_MIN_MS + (REPLACEMENT_MAX_MS - RENEWAL_MIN_MS) * context.spread,
   },
 });
 
@@ -116,11 +122,22 @@ export const laptopSessionMachine = s.createMachine({
     },
     current: {
       description: 'The certificate has more than half of its life left.',
-      tags: 'routine',
       entry: 'releaseCalls',
       invoke: { id: 'follow', src: 'follow' },
       after: { renewal: 'renewing' },
       on: { 'call.waiting': 'renewing', 'watch.failed': 'unsure' },
+      initial: 'trusted',
+      states: {
+        trusted: {
+          description: 'The hub still signs with the key that has signed the certificate.',
+          tags: 'routine',
+          on: { 'certificate.superseded': 'superseded' },
+        },
+        superseded: {
+          description: 'The hub signs with a new key, so the certificate is replaced in a moment.',
+          after: { replacement: '#laptop-session.renewing' },
+        },
+      },
     },
     unsure: {
       description: 'It has lost its connection to the hub, and asks again in a moment.',

@@ -10,12 +10,13 @@ import { MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import type { LaptopWorld } from '../../federation/laptops/dial.ts';
 import { PEOPLE_CALL_ALPN } from '../../federation/laptops/protocol.ts';
 import { type HubSession, isSessionOver, readHubAnswer } from '../../federation/laptops/session.ts';
+import { isSuperseded } from '../../model/ca/signer.ts';
 import { createPersonRequest } from '../../model/people/request.ts';
 import { api } from '../../wire/http/api.ts';
 import { type CreatedKey, createKey } from '../../wire/tls/pki/keys.ts';
 import { type Log, silentLog } from '../../world/log/log.ts';
 import type { Network } from '../../world/world.ts';
-import { ProxyAgentClient, type ProxyIdentity } from '../proxy/agent-client.ts';
+import { ProxyAgentClient, type ProxyIdentity, UNREPORTED } from '../proxy/agent-client.ts';
 import type { DialerOptions } from '../proxy/dialer.ts';
 import { HubUpstream } from './upstream.ts';
 
@@ -31,7 +32,10 @@ const certificateAnswer = z.object({
   URI: z.string(),
   LeftMs: z.number(),
 });
-const rootsAnswer = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
+const rootsAnswer = z.object({
+  ActiveRootID: z.string(),
+  Roots: z.array(z.object({ ID: z.string(), SigningKeyID: z.string(), RootCert: z.string() })),
+});
 
 export interface PersonCertificate {
   /** As intentions name the person. */
@@ -119,6 +123,23 @@ export class LaptopCredentials {
     return this.agent.watch(path, { read: () => {}, failed }, (body) => {
       // The identity changes with the person's groups.
       if (sessionAnswer.parse(body).URI !== this.#latest?.identity.own?.uri) listener.doubted();
+    });
+  }
+
+  /**
+   * Follows the roots of the mesh, until the returned function is called. A rotation drops the old root
+   * long before a certificate would be renewed anyway. `watch` reports the failures of the connection.
+   */
+  watchRoots(listener: { changed(identity: ProxyIdentity): void; superseded(): void }): () => void {
+    const path = api('GET /v1/connect/ca/roots', { stale: true });
+    return this.agent.watch(path, UNREPORTED, (body) => {
+      if (this.#latest === undefined) return;
+      const roots = rootsAnswer.parse(body);
+      const rootsPem = roots.Roots.map(({ RootCert }) => RootCert);
+      const identity = { ...this.#latest.identity, rootsPem };
+      this.#latest = { ...this.#latest, identity };
+      listener.changed(identity);
+      if (isSuperseded(identity.leaf.certPem, roots)) listener.superseded();
     });
   }
 

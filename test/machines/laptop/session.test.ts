@@ -14,7 +14,14 @@ import { modelTest } from '../../support/model-test.ts';
 const RESULTS = {
   renew: [{ outcome: 'renewed', lifeMs: 900_000 }, { outcome: 'over' }, new Error('no route')],
 };
-const EVENTS = ['clock.set', 'call.waiting', 'session.doubted', 'watch.failed', 'shutdown'];
+const EVENTS = [
+  'clock.set',
+  'call.waiting',
+  'session.doubted',
+  'certificate.superseded',
+  'watch.failed',
+  'shutdown',
+];
 
 test('only the hub ends a session, and no call waits unless a renewal is under way', () => {
   modelTest(laptopSessionMachine, {

@@ -121,6 +121,20 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
     },
   );
 
+  test("an open port loses no call when the mesh's root is replaced", LONG, async () => {
+    const { scene, laptop } = await startWithGuest(seed, '2h');
+    const { simulation, hub } = scene;
+    const listRoots = async () => (await scene.json(hub, 'GET', '/v1/connect/ca/roots')).Roots;
+    const port = await laptop.reach('wiki 18080');
+    const [old] = await listRoots();
+    await scene.json(hub, 'PUT', '/v1/operator/federation/rotate?parts=mesh-ca');
+    for (let second = 0; second < 50; second += 1) {
+      await simulation.run(SECOND_MS);
+      expect(await scene.call(laptop, 18_080), `${second} s: ${port.text()}`).toBe('hub-1');
+    }
+    expect(await listRoots()).toEqual([expect.not.objectContaining({ ID: old.ID })]);
+  });
+
   test(
     'a laptop follows a rotation and a restart of its hub, and logs out there',
     LONG,
