@@ -174,12 +174,14 @@ export function restoredGuard(deps: ReadDeps, acls: ServerAcls): TokenResolver {
 export function tokenDuties(
   { plan, role, world, log }: Foundation,
   { store, raftApply }: ConsensusParts,
+  isClockWrong: () => Promise<boolean>,
 ): readonly ChildSpec[] {
   if (!plan.acls.enabled) return [];
   return [
     tokenExpiryDuty({
       log: log.child('leader-duties').child('token-expiry'),
       clock: world.clock,
+      isClockWrong,
       store,
       raftApply,
       scopes: role.isPrimary ? ['local', 'global'] : ['local'],
@@ -187,6 +189,7 @@ export function tokenDuties(
     loginRecheckDuty({
       log: log.child('leader-duties').child('login-recheck'),
       clock: world.clock,
+      isClockWrong,
       world,
       store,
       raftApply,

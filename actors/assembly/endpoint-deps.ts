@@ -48,6 +48,7 @@ export interface EndpointSources {
   readonly rpc: RpcCaller;
   readonly router: () => RouterView;
   readonly status: StatusSources;
+  readonly isClockWrong: () => Promise<boolean>;
   readonly replication: () => ReplicationAccess | undefined;
 }
 
@@ -73,6 +74,7 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
       : undefined,
     siteLinks: () => base.views.siteLinks,
     status: sources.status,
+    isClockWrong: sources.isClockWrong,
     store: sources.store,
     rights: base.rights?.all,
     rpc: sources.rpc,

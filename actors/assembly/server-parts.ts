@@ -21,6 +21,7 @@ import type { Guard } from '../../src/rpc/guard.ts';
 import type { ServedMethod } from '../../src/rpc/method.ts';
 import { timedMethod } from '../../src/rpc/server/times.ts';
 import { createSnapshots } from '../../src/rpc/snapshots.ts';
+import { ClockCheck } from '../../src/server/autopilot/clock-check.ts';
 import { insecureEndpoints } from '../../src/server/endpoints/auto-encrypt.ts';
 import { callerEndpoints } from '../../src/server/endpoints/callers.ts';
 import { callEndpoints } from '../../src/server/endpoints/calls.ts';
@@ -32,7 +33,7 @@ import { readable } from '../../src/server/endpoints/read.ts';
 import { clockEndpoint } from '../../src/server/endpoints/status.ts';
 import { RemoteCalls } from '../../src/server/grpc/remote-calls.ts';
 import { serverPortGrpc } from '../../src/server/grpc/services.ts';
-import { LeaderContact } from '../../src/server/people/leader-contact.ts';
+import { ServerFitness } from '../../src/server/people/fitness.ts';
 import { HandshakeQueue } from '../../src/server/port/handshake-queue.ts';
 import type { SitePort } from '../../src/server/sites/port.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
@@ -91,7 +92,7 @@ import { secretsParts } from './secrets-parts.ts';
 import { shareParts } from './share-parts.ts';
 import { siteParts } from './site-parts.ts';
 import { snapshotServer } from './snapshot-server.ts';
-import { overviewDeps, statusSources } from './status-parts.ts';
+import { overviewDeps, readClockOffsets, statusSources } from './status-parts.ts';
 import { addServerWarnings } from './warning-parts.ts';
 import { withdrawalDuties } from './withdrawal-parts.ts';
 import { writerSpecs } from './writer-specs.ts';
@@ -159,8 +160,11 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const { conflicts } = primary;
   const status = statusSources(base, raft, rpc, { copies, conflicts });
   const autopilot = autopilotDuty(base, raft, rpc);
+  const clockCheck = new ClockCheck(base.world.clock, () => readClockOffsets(base, raft, rpc));
+  const isClockWrong = () => clockCheck.isWrong();
   const deps = endpointDeps({
     status,
+    isClockWrong,
     ...raft,
     raftApply: primary.raftApply,
     base,
@@ -194,7 +198,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const barrier = withFounding(deps, primary.barrierFor('leader-duties'));
   const peering = peeringParts(base, raft, deps);
   const sites = siteParts(base, raft, rpc, deps, secrets.deps);
-  const people = new PeoplePort({ ...base, leader: new LeaderContact(deps) });
+  const people = new PeoplePort({ ...base, fitness: new ServerFitness(deps) });
   const federated = base.plan.connect.meshGatewayWanFederation;
   const wanPort = base.plan.ports.serfWan;
   const wan = wanPort === null ? undefined : await wanParts(base, wanPort, WAN_LISTENERS);
@@ -243,7 +247,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
       ),
       leaderSpec(base, { ...raft, barrier }, () => [
         ...storeDuties(base, raft),
-        ...tokenDuties(base, raft),
+        ...tokenDuties(base, raft, isClockWrong),
         autopilot,
         betterLeaderDuty(base, raft, rpc),
         ...backups.duties,

@@ -14,7 +14,7 @@ export const TIMERS: Readonly<Record<string, string>> = {
     src/rpc/server/intake:1 src/rpc/server/server:1 src/server/joining/conversation:2 src/server/peering/accept:1
     src/server/peering/closed-routes:1 src/server/peering/dial:2 src/server/peering/exporter:1
     src/server/peering/inflow:1 src/server/peering/link:2 src/server/peering/offers:2 src/server/port/packet-link:1
-    src/server/sites/far-streams:1 src/api/http/people-port/port:1 src/server/people/leader-contact:1 src/federation/laptops/sender-note:1
+    src/server/sites/far-streams:1 src/api/http/people-port/port:1 src/server/people/fitness:1 src/federation/laptops/sender-note:1
     src/server/sites/forwarding:1 src/server/sites/hub-end:1 src/wire/calls/session:2 src/wire/grpc/server:2
     src/wire/http/agent-client:1 src/wire/http/client:1 src/wire/http/recent-reads:1 src/wire/s3/exchange:2
     src/wire/s3/failures:1 src/wire/tunnel/resumable-connection:1 src/wire/tunnel/resumable:1 src/wire/tunnel/sender:2

@@ -162,11 +162,17 @@ export class LaptopCredentials {
 
   async #sign() {
     const { agent } = this;
-    const session = sessionAnswer.parse(
-      await agent.send('GET /v1/people/session', { stale: true }),
-    );
+    const readSession = () => agent.send('GET /v1/people/session', { stale: true });
+    const session = sessionAnswer.parse(await readSession());
     const CSR = createPersonRequest(this.#key, session.URI);
-    const signed = await agent.send('POST /v1/people/certificate', {}, { CSR });
+    const signed = await agent
+      .send('POST /v1/people/certificate', {}, { CSR })
+      .catch(async (cause: unknown) => {
+        if (!isSessionOver(cause)) throw cause;
+        // A leader with a wrong clock refuses sessions that go on. The server at the public port checks its own.
+        await readSession();
+        throw new Error(`the leader has signed no certificate: ${textOf(cause)}`, { cause });
+      });
     return { ...session, signed: certificateAnswer.parse(signed) };
   }
 

@@ -13,7 +13,7 @@ import { SECOND_MS } from '../../base/time.ts';
 import type { VoterContact } from '../../rpc/methods/status.ts';
 
 /** Half of the minute by which the certificates of services are dated back. */
-const CLOCK_TOLERANCE_MS = 30 * SECOND_MS;
+export const CLOCK_TOLERANCE_MS = 30 * SECOND_MS;
 
 export interface Voter {
   readonly id: string;

@@ -215,6 +215,8 @@ interface SharedDeps extends ReadDeps {
    */
   lanMembers?(needed?: 'servers'): Iterable<Member>;
   wanMembers?(): Iterable<Member>;
+  /** Whether most voters agree on another time than this server's. Absent: this server is alone. */
+  readonly isClockWrong?: () => Promise<boolean>;
 }
 
 export type Needs<Name extends keyof SharedDeps> = Pick<SharedDeps, Name>;

@@ -39,12 +39,14 @@ import type { Needs } from './deps.ts';
 import { answerRead, readable } from './read.ts';
 import { answerRightsRead, viewOfRights } from './rights-read.ts';
 
-type PeopleDeps = CaDeps & CallableDeps & Needs<'acls' | 'intentionPolicy'>;
+type PeopleDeps = CaDeps & CallableDeps & Needs<'acls' | 'intentionPolicy' | 'isClockWrong'>;
 
 const CONSISTENT = { AllowStale: false, RequireConsistent: true };
 /** There, an Envoy admits every certificate that none of its rules names. */
 const OPEN_BY_DEFAULT =
   'people get no certificate while calls are allowed by default: set default_intention_policy = "deny"';
+/** The laptop would keep a certificate with wrong dates for minutes. */
+const WRONG_CLOCK = "the leader's clock differs from those of most servers: try again";
 
 export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
   const sign = personSigner(deps);
@@ -69,9 +71,10 @@ export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
         return { index: session.ModifyIndex, result: { Session } };
       }),
     ),
-    serve(method.PEOPLE_SIGN, (request) => {
+    serve(method.PEOPLE_SIGN, async (request) => {
       requireSupport(deps);
       if (intentionsDefault(deps) === 'allow') throw new RpcError(OPEN_BY_DEFAULT);
+      if (await deps.isClockWrong?.()) throw new RpcError(WRONG_CLOCK);
       return sign(request);
     }),
     serve(method.PEOPLE_CALLABLE, ({ Service: service, Place: place, Token }) => {

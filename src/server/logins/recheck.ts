@@ -37,7 +37,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
 import type { OpenMethods } from '../endpoints/acl/auth-methods.ts';
-import type { RaftApply } from '../endpoints/deps.ts';
+import type { Needs, RaftApply } from '../endpoints/deps.ts';
 import { reviseSession } from '../people/revision.ts';
 
 /** Somebody whom the provider has disabled keeps access for at most so long. */
@@ -53,7 +53,7 @@ const DEFINITE: ReadonlySet<string> = new Set([
   ...['interaction_required', 'login_required', 'consent_required'],
 ]);
 
-export interface RecheckDeps {
+export interface RecheckDeps extends Needs<'isClockWrong'> {
   readonly store: StoreSource;
   readonly raftApply: RaftApply;
   readonly clock: Clock;
@@ -151,6 +151,8 @@ function dueSessions({ store, clock, ownsGlobalTokens }: RecheckDeps, row: ACLAu
 /** Rejects with a `LoginError` if the provider has given no usable answer. */
 async function recheckSession(deps: RecheckDeps, row: ACLAuthMethod, token: ACLToken) {
   const grant = checkedRecordIn(deps.store.view(), ROWS.grants.at(token.AccessorID));
+  // Only its age ends a session without a grant.
+  if (grant === null && (await deps.isClockWrong?.())) return;
   const reason =
     grant === null
       ? 'the servers have no refresh token to ask the provider with'

@@ -8,12 +8,14 @@ import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import type { Needs } from '../endpoints/deps.ts';
 import { storedEntries } from '../endpoints/stored-entries.ts';
 
-export type ExpiryDeps = Parameters<typeof storedEntries>[0] & {
-  /** Replication removes them in the other datacenters. */
-  isPrimary(): boolean;
-};
+export type ExpiryDeps = Parameters<typeof storedEntries>[0] &
+  Needs<'isClockWrong'> & {
+    /** Replication removes them in the other datacenters. */
+    isPrimary(): boolean;
+  };
 
 const FIELD = Buffer.from('ExpiresAt');
 /** The earliest end in each entry, or 0. The search is repeated each second, and rows are immutable. */
@@ -41,6 +43,7 @@ export function listExpiringEntries(reader: StoreReader): readonly ConfigEntryRo
 export async function removeExpiredIntentions(deps: ExpiryDeps): Promise<boolean> {
   const [expiring, nowMs] = [listExpiringEntries(deps.store.view()), deps.clock.now()];
   const due = deps.isPrimary() ? expiring.filter((row) => hasEnded(firstEndIn(row), nowMs)) : [];
+  if (due.length > 0 && (await deps.isClockWrong?.())) return true;
   for (const { Name } of due)
     await deleteSources(storedEntries(deps), Name, (one) => hasEnded(endOfIntention(one), nowMs));
   return expiring.length > 0;

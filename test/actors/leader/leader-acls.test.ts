@@ -79,9 +79,9 @@ function withExpiry() {
       ACLTokenBatchSetRequest,
       ACLTokenBatchSetRequest.of({ Tokens }),
     );
-  const start = () => {
+  const start = (isClockWrong = async () => false) => {
     const scopes = ['local', 'global'] as const;
-    const duty = tokenExpiryDuty({ log, clock, store: fsm.store, raftApply, scopes });
+    const duty = tokenExpiryDuty({ log, clock, store: fsm.store, raftApply, scopes, isClockWrong });
     const actor = createActor(duty.logic, { clock, input: duty.input } as never).start();
     onTestFinished(() => void actor.stop());
     return actor;
@@ -98,6 +98,18 @@ test('a leader removes expired tokens within a second, and one without its secre
   expect(secrets()).toEqual(['a', 'b', 'c', 'd']);
   await simulation.run(1_200);
   expect(secrets()).toEqual(['c', 'd']);
+});
+
+test('a leader removes no token while its clock is wrong', async () => {
+  const { simulation, secrets, token, store, start } = withExpiry();
+  await store(token('a', 5_000));
+  let isWrong = true;
+  start(async () => isWrong);
+  await simulation.run(20_000);
+  expect(secrets()).toEqual(['a']);
+  isWrong = false;
+  await simulation.run(1_200);
+  expect(secrets()).toEqual([]);
 });
 
 test('a leader without expiring tokens does nothing, until the store gets one', async () => {

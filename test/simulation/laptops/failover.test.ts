@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from 'vitest';
-import { SECOND_MS } from '../../../src/base/time.ts';
+import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { withEmptyStream } from '../../support/agents/stdio.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -39,7 +39,7 @@ async function startHub(seed: number) {
   return { scene, succeed };
 }
 
-/** The fault strikes hub-1, whose address the laptops try first. */
+/** The fault strikes hub-1, which leads, and whose address the laptops try first. */
 async function expectToWork(seed: number, strike: (scene: SiteScene) => void): Promise<void> {
   const { scene, succeed } = await startHub(seed);
   const invite = async (name: string) =>
@@ -88,5 +88,17 @@ test.each(seeds([1], [2]))('seed %i: a gateway is cut off from the service', LON
 test.each(seeds([], [1, 2]))('seed %i: a server has a full disk', LONG, (seed) =>
   expectToWork(seed, ({ hub: { host } }) => {
     host.disk.settings = { ...host.disk.settings, capacityBytes: 1 };
+  }),
+);
+
+test.each(seeds([], [1, 2]))("seed %i: the leader's clock jumps past all sessions", LONG, (seed) =>
+  expectToWork(seed, ({ hub: { host } }) => {
+    host.clockSkewMs += 3 * HOUR_MS;
+  }),
+);
+
+test.each(seeds([], [1, 2]))("seed %i: the leader's clock jumps back", LONG, (seed) =>
+  expectToWork(seed, ({ hub: { host } }) => {
+    host.clockSkewMs -= 30 * MINUTE_MS;
   }),
 );

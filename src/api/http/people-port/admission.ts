@@ -52,7 +52,7 @@ export type Admission =
 /** Never rejects. */
 export async function admitRequest(
   acls: HttpAcls | undefined,
-  leader: { readonly isLost: boolean },
+  server: { isUnfit(): Promise<boolean> },
   { method, target, headers, contentLength }: RawRequest,
 ): Promise<Admission> {
   if (acls === undefined) return refuse(403, 'People can log in only where ACLs are enabled.');
@@ -74,8 +74,8 @@ export async function admitRequest(
     return { token, session: found.AccessorID, isAboutSession: SESSION_ROUTES.has(key) };
   } catch (error) {
     const text = textOf(error);
-    // A laptop takes a refusal as final, and this server may have missed the login.
-    if (text === ACL_NOT_FOUND && leader.isLost) return refuse(503, UNKNOWN_SESSION);
+    // A laptop takes a refusal as final, and this server may have missed the login, or have a wrong clock.
+    if (text === ACL_NOT_FOUND && (await server.isUnfit())) return refuse(503, UNKNOWN_SESSION);
     return isRefusal(text) ? NO_SESSION : refuse(503, text);
   }
 }

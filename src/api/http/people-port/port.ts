@@ -47,12 +47,12 @@ export type ServedApi = Omit<ListenOptions<HttpContext>, 'at' | 'tls'> & {
 export interface PeoplePortDeps {
   readonly world: Pick<World, 'clock' | 'network'>;
   readonly tls: Pick<TlsConfigurator, 'incomingInsecure'>;
-  /** This server's contact with its leader, without which it is of little use to a laptop. */
-  readonly leader: {
-    readonly isLost: boolean;
+  readonly fitness: {
+    /** Whether this server follows no leader, or has a wrong clock. */
+    isUnfit(): Promise<boolean>;
     /** Delays a handshake, so that one with any other server wins the race. */
     yieldToOthers(): Promise<void>;
-    /** Calls `end` when the contact has long been lost, unless the returned function is called before. */
+    /** Calls `end` when the leader has long been silent, unless the returned function is called before. */
     endWhenOutdated(end: () => void): () => void;
   };
 }
@@ -60,6 +60,8 @@ export interface PeoplePortDeps {
 interface Connection {
   /** That of the laptop, as the gateway has seen it. */
   readonly address: string;
+  /** Whether it has begun while this server was unfit, so that the laptop has found no better one. */
+  readonly isLastResort: boolean;
   /** Aborted to end the connection. */
   readonly over: WaitController;
   /** The accessor ID of the session that it has shown first; '' if none. */
@@ -103,11 +105,13 @@ export class PeoplePort {
 
   /** Takes over a connection whose ClientHello is still unread. Rejects if its handshake fails. */
   async serve(plain: ByteStream): Promise<void> {
-    const { leader, world } = this.#deps;
+    const { fitness, world } = this.#deps;
     const { clock, network } = world;
     const address = await takeSenderNote(clock, plain, HANDSHAKE_MS);
+    const isLastResort = await fitness.isUnfit();
     const connection = {
       address,
+      isLastResort,
       over: new WaitController(),
       session: '',
       unproven: 0,
@@ -116,17 +120,16 @@ export class PeoplePort {
     const { over } = connection;
     const sender = senderOf(address);
     const end = () => over.abort();
-    const isLastResort = leader.isLost;
     // A laptop that has found no better server stays for a while, and then looks again.
-    let stopWatching = isLastResort ? undefined : leader.endWhenOutdated(end);
+    let stopWatching = isLastResort ? undefined : fitness.endWhenOutdated(end);
     const late = (): void => {
-      stopWatching ??= leader.endWhenOutdated(end);
+      stopWatching ??= fitness.endWhenOutdated(end);
       if (connection.session === '') end();
     };
     const timer = clock.setTimeout(late, WITHOUT_SESSION.lifeMs);
     this.#all.add(connection);
     try {
-      if (isLastResort) await leader.yieldToOthers();
+      if (isLastResort) await fitness.yieldToOthers();
       const stream = await this.#secure(plain);
       for (const oldest of this.#withoutSession.add(sender, connection)) oldest.over.abort();
       const accepted = (exchange: Http2Exchange) => this.#accept(connection, exchange);
@@ -188,7 +191,11 @@ export class PeoplePort {
     const { over } = connection;
     if (connection.unproven >= WITHOUT_SESSION.requests) over.abort();
     if (over.signal.aborted) return { refusal: emptyAnswer(429) };
-    const admission = await admitRequest(api.context.acls, this.#deps.leader, request);
+    const { fitness } = this.#deps;
+    const admission = await admitRequest(api.context.acls, fitness, request);
+    // The laptop repeats the request on a new connection, which a better server may get.
+    if ('refusal' in admission && !connection.isLastResort && (await fitness.isUnfit()))
+      over.abort();
     if ('refusal' in admission || admission.session === '') connection.unproven += 1;
     else if (connection.session === '' && !over.signal.aborted) {
       connection.session = admission.session;
