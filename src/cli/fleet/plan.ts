@@ -17,7 +17,7 @@ import {
   portListKey,
 } from '../../model/fleet/keys.ts';
 import { type FleetObject, objectKey, parseObjectKey } from '../../model/fleet/objects.ts';
-import { listEnded, listSuspended, withSuspended } from '../../model/fleet/suspensions.ts';
+import { listLost, listSuspended, withSuspended } from '../../model/fleet/suspensions.ts';
 import {
   type Access,
   type AccessEffect,
@@ -301,7 +301,11 @@ function findDigests(object: FleetObject, inventory: Inventory): Items | undefin
 
 function isChangedByHand(change: ObjectChange, previous: Inventory): boolean {
   const known = findDigests(change, previous) ?? [digestItems([])];
-  const states = [change.before, unite(change.before, listEnded(previous, objectKey(change)))];
+  const key = objectKey(change);
+  const withEnded = unite(change.before, listLost(previous, 'ended', key));
+  // Whoever has withdrawn these, a file that lacks them too undoes nothing.
+  const agreed = subtractItems(listLost(previous, 'withheld', key), change.after);
+  const states = [change.before, withEnded, unite(withEnded, agreed)];
   return !states.some((items) => known.includes(digestItems(items)));
 }
 

@@ -1,6 +1,6 @@
 /**
  * Records in the inventory of a fleet which sites its file suspends, and what the servers have taken from
- * removed and suspended sites since the last run. Each list is stored as an object of its own kind.
+ * its objects since the last run. Each list is stored as an object of its own kind.
  */
 
 import type { Inventory } from './keys.ts';
@@ -26,20 +26,29 @@ export function addSuspended(inventory: Inventory, sites: readonly string[]): In
   return withSuspended({ ...inventory, Objects }, [...before, ...sites]);
 }
 
-/** The items that the servers have taken out of an object, which `apply` must not take for changes by hand. */
-export function listEnded({ Objects }: Inventory, key: string): readonly string[] {
-  return Objects.find(([name]) => name === `ended ${key}`)?.[1] ?? [];
+/**
+ * Why the servers have taken an item out of an object.
+ *
+ * - `ended`: its site was removed or suspended. That is never a change by hand.
+ * - `withheld`: a restore has kept it withdrawn. A later file may have withdrawn it, or somebody by hand.
+ */
+export type Loss = 'ended' | 'withheld';
+
+export function listLost({ Objects }: Inventory, loss: Loss, key: string): readonly string[] {
+  return Objects.find(([name]) => name === `${loss} ${key}`)?.[1] ?? [];
 }
 
-/** Notes the ended items of those objects that the file owns. The next run of `apply` forgets them. */
-export function withEnded(
+/** Notes the lost items of those objects that the file owns. The next run of `apply` forgets them. */
+export function withLost(
   inventory: Inventory,
-  ended: ReadonlyMap<string, readonly string[]>,
+  loss: Loss,
+  lost: ReadonlyMap<string, readonly string[]>,
 ): Inventory {
   const objects = new Map(inventory.Objects);
-  for (const [key, items] of ended) {
+  for (const [key, items] of lost) {
     if (!objects.has(key)) continue;
-    objects.set(`ended ${key}`, [...new Set([...listEnded(inventory, key), ...items])].sort());
+    const all = new Set([...listLost(inventory, loss, key), ...items]);
+    objects.set(`${loss} ${key}`, [...all].sort());
   }
   return { ...inventory, Objects: [...objects] };
 }

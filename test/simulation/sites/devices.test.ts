@@ -103,6 +103,36 @@ test('neither a restore nor a later site of the same name gets a former grant', 
   expect(await fleet.succeed('kv get fleet/groups/clinics/ports')).toContain('"Allow":[]');
 });
 
+test(
+  'after a restore, the newest file applies, unless it undoes a change by hand',
+  LONG,
+  async () => {
+    const fleet = await FleetScene.start(5, []);
+    await fleet.openShop('clinic-1', follow('10.1.0.0/24'));
+    const allowing = (...names: readonly string[]) => {
+      const [ofHub, ofSite] = ['hub', 'clinic-1'].map((place) =>
+        JSON.stringify(names.map((name) => `${name}@${place}`)),
+      );
+      const devices = file(`expose "xray" { to = "10.1.0.200:443", allow = ${ofHub} }`, [
+        'clinic-1',
+      ]);
+      return `${devices}\nservice "db" { allow = ${ofSite} }`;
+    };
+    await fleet.apply(allowing('admin', 'nurse'));
+    await fleet.succeed('snapshot save /before.snap');
+    await fleet.apply(allowing('nurse', 'doctor'));
+    await fleet.succeed('snapshot restore /before.snap');
+    await fleet.apply(allowing('nurse', 'doctor'));
+
+    await fleet.succeed('snapshot save /later.snap');
+    await fleet.succeed('intention delete nurse@clinic-1 db');
+    await fleet.succeed('snapshot restore /later.snap');
+    expect((await fleet.attempt(allowing('nurse', 'doctor'), '-yes')).text).toContain(
+      'Somebody has changed the intentions of db by hand. The file would add nurse@clinic-1.',
+    );
+  },
+);
+
 test('an address outside the offers opens nothing, and the plan says so', LONG, async () => {
   const fleet = await FleetScene.start(2, []);
   const { scene } = fleet;

@@ -27,7 +27,7 @@ import { isHttpLike } from '../../../model/discovery-chain/protocol.ts';
 import { describeGrant } from '../../../model/fleet/devices.ts';
 import type { GroupList, Inventory } from '../../../model/fleet/keys.ts';
 import { objectKey } from '../../../model/fleet/objects.ts';
-import { addSuspended, withEnded } from '../../../model/fleet/suspensions.ts';
+import { addSuspended, withLost } from '../../../model/fleet/suspensions.ts';
 import { callerKey, callerText, parseCaller } from '../../../model/intention/caller.ts';
 import { endOfIntention } from '../../../model/intention/expiry.ts';
 import { ServiceIntentions, SourceIntention } from '../../../model/intention/intention.ts';
@@ -123,8 +123,8 @@ class Search {
   readonly #removals: ReadonlyMap<string, Withdrawal>;
   readonly #suspensions: readonly (readonly [Withdrawal, readonly string[]])[];
   readonly #withheld: Withheld[] = [];
-  /** What removed and suspended sites lose, by the keys of the inventory's objects. */
-  readonly #ended = new Map<string, string[]>();
+  /** What the objects of the inventory lose, by their keys. */
+  readonly #lost = { ended: new Map<string, string[]>(), withheld: new Map<string, string[]>() };
 
   constructor(state: Corrected, ledger: readonly Withdrawal[]) {
     this.#state = state;
@@ -147,10 +147,10 @@ class Search {
       this.#withhold(entry, `the suspension of ${site}`, site);
       return site;
     });
-    const inventory =
-      suspended.length + this.#ended.size === 0
-        ? undefined
-        : (before: Inventory) => withEnded(addSuspended(before, suspended), this.#ended);
+    const { ended, withheld } = this.#lost;
+    const noteLosses = (before: Inventory) =>
+      withLost(withLost(addSuspended(before, suspended), 'ended', ended), 'withheld', withheld);
+    const inventory = suspended.length + ended.size + withheld.size === 0 ? undefined : noteLosses;
     return {
       tokens,
       policies,
@@ -188,13 +188,13 @@ class Search {
     return peering && !isLinked(peering) ? undefined : removal;
   }
 
-  /** `apply` must not take these losses for changes by hand. */
-  #noteEnded(site: string, key: string, item: string): void {
+  /** Lets `apply` tell these losses from changes by hand. */
+  #noteLoss(site: string, key: string, item: string): void {
     const isSuspended = this.#suspensions.some(([, [name]]) => name === site);
-    if (!isSuspended && this.#findRemoval(site) === undefined) return;
-    const items = this.#ended.get(key) ?? [];
+    const lost = this.#lost[isSuspended || this.#findRemoval(site) ? 'ended' : 'withheld'];
+    const items = lost.get(key) ?? [];
     items.push(item);
-    this.#ended.set(key, items);
+    lost.set(key, items);
   }
 
   #findAddresses(): readonly CallerAddress[] {
@@ -270,7 +270,7 @@ class Search {
     const withhold = (entry: Withdrawal, source: SourceIntention, what: string): void => {
       const caller = callerText(source);
       this.#withhold(entry, `the ${what} ${caller} => ${service}`, `${caller}:${service}`);
-      this.#noteEnded(source.Peer, objectKey({ kind: 'intentions', name: service }), caller);
+      this.#noteLoss(source.Peer, objectKey({ kind: 'intentions', name: service }), caller);
     };
     const kept = (config.Sources ?? []).filter((source) => {
       const removal = source.Action === 'deny' ? undefined : this.#findRemoval(source.Peer);
@@ -333,7 +333,7 @@ class Search {
       if (entry === undefined) return true;
       if (kind === 'export' || !this.#state.omitsShares)
         this.#withhold(entry, `the ${kind} of ${name} to ${place}`, `${name}@${place}`);
-      this.#noteEnded(place, objectKey({ kind, name }), place);
+      this.#noteLoss(place, objectKey({ kind, name }), place);
       return false;
     };
   }
@@ -370,7 +370,7 @@ class Search {
       const title = `the device ${service} of the group ${group} for ${caller}`;
       this.#withhold(entry, title, `${service}.${group}`);
       const list = objectKey({ kind: 'ports', name: group });
-      this.#noteEnded(parseCaller(caller).Peer, list, describeGrant(service, caller));
+      this.#noteLoss(parseCaller(caller).Peer, list, describeGrant(service, caller));
     };
     for (const [entry, grant] of lacksKeys ? named : []) withhold(entry, grant);
     const stays = (grant: DeviceGrant): boolean => {
