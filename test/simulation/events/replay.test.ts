@@ -14,7 +14,7 @@ import { withFastPath } from '../../../machines/fast-path.ts';
 import { record } from '../../support/events/recorder.ts';
 import { replay } from '../../support/events/replay.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
-import { playEnvoy, playFederation, playPeering } from './story.ts';
+import { playEnvoy, playFederation, playLaptop, playLossyLine, playPeering } from './story.ts';
 
 const recorder = await vi.hoisted(() => import('../../support/events/recorder.ts'));
 vi.mock('../../../machines/fast-path.ts', async (original) =>
@@ -49,6 +49,8 @@ test('a run is replayed from a file', { timeout: 600_000 }, async () => {
     await playFederation(seed);
     await playPeering(seed);
     await playEnvoy(seed);
+    await playLaptop(seed);
+    await playLossyLine(seed);
   }).finally(() => {
     for (const spy of spies) spy.mockRestore();
   });

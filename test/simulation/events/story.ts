@@ -10,11 +10,14 @@ import { newestFirst } from '../../../src/federation/backups/names.ts';
 import { createSimulation, type Simulation } from '../../../src/world/simulated/simulation.ts';
 import { ROOT } from '../../support/acl/acl-agent.ts';
 import { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { PacedCalls } from '../../support/federation/paced-calls.ts';
 import { cluster, exportsEntry, peer } from '../../support/federation/peers.ts';
 import { plainBackup, restoreInto } from '../../support/federation/restored.ts';
 import { once } from '../../support/store/store-harness.ts';
 import { TwoDatacenters } from '../../support/two-datacenters/datacenters.ts';
 import { Envoy } from '../../support/two-datacenters/followers.ts';
+import { findLine, SimulatedLaptop } from '../laptops/laptop.ts';
+import { SiteScene } from '../sites/scene.ts';
 
 const PATH = '/v1/operator/federation';
 const PATIENCE_MS = 300 * SECOND_MS;
@@ -221,4 +224,33 @@ export async function playEnvoy(seed: number): Promise<void> {
   await sites.eventually(PATIENCE_MS, () => (envoy.failure === undefined ? [] : [envoy.failure]));
   await register('db');
   await sites.simulation.run(5 * SECOND_MS);
+}
+
+/** A guest logs in from a laptop, calls a service, and is removed. */
+export async function playLaptop(seed: number): Promise<void> {
+  const scene = await SiteScene.of(seed);
+  const succeed = async (line: string): Promise<string> => {
+    const { exit, text } = await scene.run(scene.hub, line);
+    expect(exit, text).toBe(0);
+    return text;
+  };
+  await scene.serve(scene.hub, 8080);
+  await succeed('expose wiki 8080');
+  const laptop = new SimulatedLaptop(scene, 1);
+  await laptop.succeed(`login ${findLine(await succeed('people invite -for=1h -allow=wiki bob'))}`);
+  await laptop.reach('wiki 18080');
+  expect(await scene.call(laptop, 18_080)).toBe(scene.hub.name);
+  await succeed('people remove bob');
+  await scene.simulation.run(5 * SECOND_MS);
+}
+
+/** A download spreads over subflows. Only this model of TCP has the losses that cause that. */
+export async function playLossyLine(seed: number): Promise<void> {
+  const line = { bytesPerMs: 1_250, roundTripMs: 120, queueMs: 100, loss: 0.015 };
+  const calls = new PacedCalls({ ...line, congestion: 'cubic' }, seed);
+  calls.allowSubflows();
+  const download = calls.download(await calls.connect());
+  await calls.clock.advance(10 * SECOND_MS);
+  download.stream.reset();
+  await calls.clock.advance(10 * SECOND_MS);
 }

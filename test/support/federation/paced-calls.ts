@@ -3,7 +3,7 @@
  * site and its hub, without agents. The far sidecar's service echoes, or answers "d" with bytes without end.
  */
 
-import { createActor, createMachine } from 'xstate';
+import { createActor, fromCallback } from 'xstate';
 import { type SpreadTunnel, Subflows } from '../../../actors/gateway/subflows.ts';
 import { CallSession } from '../../../src/wire/calls/session.ts';
 import type { TunnelMessage } from '../../../src/wire/tunnel/messages.ts';
@@ -142,7 +142,7 @@ export class PacedCalls {
       await new Promise<void>((resolve) => clock.setTimeout(resolve, 4 * line.shape.roundTripMs));
       return this.dialSubflow();
     };
-    const parent = createActor(createMachine({}), { clock }).start();
+    const parent = createActor(fromCallback(ignore), { clock }).start();
     const world = { clock, random: createSeededRandom(1) };
     const subflows = new Subflows<SpreadTunnel>({ world, parent, log: { debug: ignore }, dial });
     this.#accept = (connection) => void subflows.accept(connection);
