@@ -303,7 +303,7 @@ function isChangedByHand(change: ObjectChange, previous: Inventory): boolean {
   const known = findDigests(change, previous) ?? [digestItems([])];
   const key = objectKey(change);
   const withEnded = unite(change.before, listLost(previous, 'ended', key));
-  // Whoever has withdrawn these, a file that lacks them too undoes nothing.
+  // The restore has left these items out, and so does the new file. Applying it brings none of them back.
   const agreed = subtractItems(listLost(previous, 'withheld', key), change.after);
   const states = [change.before, withEnded, unite(withEnded, agreed)];
   return !states.some((items) => known.includes(digestItems(items)));

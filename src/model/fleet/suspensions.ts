@@ -30,7 +30,8 @@ export function addSuspended(inventory: Inventory, sites: readonly string[]): In
  * Why the servers have taken an item out of an object.
  *
  * - `ended`: its site was removed or suspended. That is never a change by hand.
- * - `withheld`: a restore has kept it withdrawn. A later file may have withdrawn it, or somebody by hand.
+ * - `withheld`: it was withdrawn after a backup, so the restore of that backup has left it out. The servers
+ *   do not know whether a newer file or a command has withdrawn it.
  */
 export type Loss = 'ended' | 'withheld';
 
