@@ -73,8 +73,8 @@ again. The token needs acl:read.`,
       undo: { by: 'people remove', how: 'with the name' },
       synopsis: 'Admits a guest for a time, without any identity provider',
       explanation: `
-Prints one line for the guest's laptop, which works once. The time counts from
-now. At its end the guest loses all access, and open calls end.
+Prints a line for the guest's laptop. It works once, while your token is valid.
+The time counts from now. At its end, all access and open calls end.
 
 -allow writes an intention for guest:NAME that ends at the same time, and
 exports the service of a site to this datacenter. With -group the guest may
@@ -187,7 +187,7 @@ async function invite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     formatted(flags, INVITED, { Line, EndsAt }, `${commandLine(mobius('login', {}, Line))}\n`),
   );
   terminal.err(
-    `Give that line to ${Name}, and to nobody else. It works once, and the access ends at ${EndsAt}.\n`,
+    `Give that line to ${Name}, and to nobody else. It works once, while your token is valid. The access ends at ${EndsAt}.\n`,
   );
   terminal.err(await describeIdleGrants(api, { Groups, Reads }));
   return 0;

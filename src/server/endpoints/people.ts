@@ -23,6 +23,7 @@ import {
   type Invited,
   inviteGuest,
   listInvitations,
+  listUnusedInvitations,
   redeemInvitation,
   requireInvitation,
 } from '../people/guests.ts';
@@ -87,8 +88,8 @@ export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
         result: { People: listPeople(deps, reader) },
       })),
     ),
-    serveWrite(deps, method.PEOPLE_INVITE, (deps, { Guest }) =>
-      oneAtATime(() => inviteGuest(deps, Guest)),
+    serveWrite(deps, method.PEOPLE_INVITE, (deps, request) =>
+      oneAtATime(() => inviteGuest(deps, request)),
     ),
     serveWrite(deps, method.PEOPLE_REDEEM, async (deps, { Secret }) => {
       // A wrong secret takes no place in the queue.
@@ -143,9 +144,7 @@ async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
   const sessions = listSessions(view).filter(
     ({ Person, Local }) => isMeant(Person) && (Local || deps.replication() === undefined),
   );
-  const invited = listInvitations(view, deps.clock.now()).filter((one) =>
-    isMeant(personOfInvitation(one)),
-  );
+  const invited = listUnusedInvitations(view).filter((one) => isMeant(personOfInvitation(one)));
   if (sessions.length > 0) {
     const TokenIDs = sessions.map(({ AccessorID }) => AccessorID);
     await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });

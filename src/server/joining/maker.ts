@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto';
 import { ACL_NOT_FOUND } from '../../acl/errors.ts';
-import { expires } from '../../acl/expiry.ts';
+import { expires, isExpired } from '../../acl/expiry.ts';
 import { NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { removedText } from '../../federation/charter/removed-text.ts';
@@ -17,8 +17,14 @@ import type { InviteRequest } from '../../model/federation/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { ACL_TOKEN_READ } from '../../rpc/methods/acl.ts';
 import { tokenByAccessor } from '../../state/store/read/acl.ts';
+import type { Needs } from '../endpoints/deps.ts';
 import type { JoinDeps } from './host.ts';
 import type { InvitationRecord, Maker } from './records.ts';
+
+/** Identifies the token that has made an invitation, of a host or of a guest. */
+export type MakerToken = Pick<Maker, 'accessorId' | 'secretHash'>;
+
+const TO_INVITE_HOSTS = ['operator:write', 'acl:write'] as const;
 
 export function hashOf(content: string | Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
@@ -32,8 +38,7 @@ export async function makerOf(
   deps: JoinDeps,
   { Token, From }: InviteRequest,
 ): Promise<{ readonly maker: Maker; readonly untilMs: number }> {
-  const token = await deps.acls?.tokenOf(Token);
-  if (!token) throw new RpcError(ACL_NOT_FOUND);
+  const token = await requireToken(deps, Token);
   const view = deps.store.view();
   const { Removed, Moves } = charterIn(view);
   const granted = Moves.find(({ Tokens }) => Tokens[0] === token.AccessorID)?.From;
@@ -47,8 +52,18 @@ export async function makerOf(
   }
   // A datacenter that was itself removed runs on alone, and may still invite nodes.
   const datacenters = names.filter((name) => !Removed.includes(name));
-  const maker = { accessorId: token.AccessorID, secretHash: hashOf(token.SecretID), datacenters };
+  const maker = { ...toMakerToken(token), datacenters };
   return { maker, untilMs: expiryOf(token) };
+}
+
+export async function requireToken({ acls }: Needs<'acls'>, secret: string): Promise<ACLToken> {
+  const token = await acls?.tokenOf(secret);
+  if (!token) throw new RpcError(ACL_NOT_FOUND);
+  return token;
+}
+
+export function toMakerToken({ AccessorID, SecretID }: ACLToken): MakerToken {
+  return { accessorId: AccessorID, secretHash: hashOf(SecretID) };
 }
 
 function expiryOf(token: ACLToken): number {
@@ -67,19 +82,34 @@ export async function judged(deps: JoinDeps, record: InvitationRecord): Promise<
   const { Removed } = charterIn(deps.store.view());
   const removed = maker.datacenters.find((name) => Removed.includes(name));
   if (removed !== undefined) return { ...record, revoked: `with the removal of ${removed}` };
-  const revoked = record.revoked ?? (await endOfToken(deps, maker));
+  const revoked =
+    record.revoked ??
+    (await findEndOfMaker(
+      deps,
+      maker,
+      await presentToken(deps, maker.accessorId),
+      TO_INVITE_HOSTS,
+    ));
   return revoked === undefined ? record : { ...record, revoked };
 }
 
-async function endOfToken(deps: JoinDeps, maker: Maker): Promise<string | undefined> {
-  const token = await presentToken(deps, maker.accessorId);
-  // The secret is compared too, since a new token can be created with the accessor ID of a deleted
-  // one.
-  if (token === null || hashOf(token.SecretID) !== maker.secretHash) {
+/** The secret is compared too, since a new token can be created with the accessor ID of a deleted one. */
+export function isMaker(token: ACLToken | null, { secretHash }: MakerToken): token is ACLToken {
+  return token !== null && hashOf(token.SecretID) === secretHash;
+}
+
+/** Why an invitation was revoked with its maker, as the end of a sentence. `token` has the maker's accessor ID. */
+export async function findEndOfMaker(
+  { acls, clock }: Needs<'acls' | 'clock'>,
+  maker: MakerToken,
+  token: ACLToken | null,
+  needed: readonly (typeof TO_INVITE_HOSTS)[number][],
+): Promise<string | undefined> {
+  if (!isMaker(token, maker) || isExpired(token, clock)) {
     return 'with the token that made it, which was deleted';
   }
-  const may = await deps.acls?.resolve(token.SecretID);
-  const mayInvite = may?.allows('operator:write') && may.allows('acl:write');
+  const may = await acls?.resolve(token.SecretID);
+  const mayInvite = needed.every((right) => may?.allows(right));
   return mayInvite ? undefined : 'because the token that made it may no longer invite';
 }
 

@@ -1,6 +1,9 @@
 /**
  * Invites guests, and exchanges an invitation for a session. The servers store only the digest of its secret.
  *
+ * An invitation works only while the token that has made it may invite, or an operator could keep one for the
+ * day after leaving. A guest who has logged in stays.
+ *
  * Intentions know a guest by name, so a name has one holder at a time. An invitation that has put intentions
  * into sites is kept for as long as those last, and tells the next invitation of that name where they are.
  */
@@ -20,19 +23,23 @@ import {
   sitePatternViolation,
 } from '../../model/people/names.ts';
 import { ACLPerson, callerNameOf } from '../../model/people/person.ts';
-import type { Guest, GuestInvitation } from '../../model/people/rpc.ts';
+import type { Guest, GuestInvitation, InviteGuestRequest } from '../../model/people/rpc.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
+import { tokenByAccessor } from '../../state/store/read/acl.ts';
 import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
 import { newToken, storedToken } from '../endpoints/acl/tokens.ts';
-import type { WriteDeps } from '../endpoints/deps.ts';
+import type { Needs, WriteDeps } from '../endpoints/deps.ts';
+import { findEndOfMaker, isMaker, requireToken, toMakerToken } from '../joining/maker.ts';
 import { listSessions } from './sessions.ts';
 
 export type Invited = RecordOf<typeof ROWS.guests>;
+
+type GuestDeps = WriteDeps & Needs<'acls'>;
 
 const ACCESS_MS = { least: MINUTE_MS, most: 90 * DAY_MS };
 const INVITATIONS_MAX = 1_000;
@@ -52,9 +59,13 @@ function guestViolation({ Name, Groups, Reads, Sites, ForMs }: Guest): string | 
   return personNameViolation(Name) ?? violations.find(Boolean);
 }
 
-export async function inviteGuest(deps: WriteDeps, guest: Guest): Promise<GuestInvitation> {
+export async function inviteGuest(
+  deps: GuestDeps,
+  { Guest: guest, Token }: InviteGuestRequest,
+): Promise<GuestInvitation> {
   const violation = guestViolation(guest);
   if (violation !== undefined) throw new RpcError(violation);
+  const maker = toMakerToken(await requireToken(deps, Token));
   refuseSecondHolder(deps, GUEST + guest.Name);
   const [view, nowMs] = [deps.store.view(), Math.floor(deps.clock.now())];
   const others = listInvitations(view, nowMs).filter(({ name }) => name !== guest.Name);
@@ -80,6 +91,7 @@ export async function inviteGuest(deps: WriteDeps, guest: Guest): Promise<GuestI
     reads: [...new Set(guest.Reads)].sort(),
     sites: [...new Set(guest.Sites)].sort(),
     isOpen: true,
+    maker,
     sinceMs: nowMs,
     untilMs,
   });
@@ -97,9 +109,18 @@ function refuseSecondHolder({ store, clock }: WriteDeps, caller: string): void {
   );
 }
 
-/** Those that can still be redeemed. */
+/** Includes those whose time is over, or whose maker is gone. A restore can revive that token. */
+export function listUnusedInvitations(reader: StoreReader): readonly Invited[] {
+  return checkedRecordsIn(reader, ROWS.guests).filter(({ isOpen }) => isOpen);
+}
+
+/** Those that can still be redeemed, if their maker has the right to invite. */
 export function listInvitations(reader: StoreReader, nowMs: number): readonly Invited[] {
-  return checkedRecordsIn(reader, ROWS.guests).filter((one) => one.isOpen && one.untilMs > nowMs);
+  return listUnusedInvitations(reader).filter(
+    ({ untilMs, maker }) =>
+      untilMs > nowMs &&
+      (maker === undefined || isMaker(tokenByAccessor(reader, maker.accessorId).result, maker)),
+  );
 }
 
 export function closeInvitation({ raftApply }: WriteDeps, invited: Invited): Promise<void> {
@@ -116,9 +137,18 @@ export function requireInvitation({ store, clock }: WriteDeps, secret: string): 
   );
 }
 
+async function requireMaker(deps: GuestDeps, { maker }: Invited): Promise<void> {
+  if (maker === undefined) return;
+  const token = tokenByAccessor(deps.store.view(), maker.accessorId).result;
+  const end = await findEndOfMaker(deps, maker, token, ['acl:write']);
+  if (end === undefined) return;
+  throw new RpcError(`${PERMISSION_DENIED}: this invitation has ended ${end}: ask for a new one`);
+}
+
 /** The invitation ends first, so that no failure lets it work twice. */
-export async function redeemInvitation(deps: WriteDeps, secret: string): Promise<ACLToken> {
+export async function redeemInvitation(deps: GuestDeps, secret: string): Promise<ACLToken> {
   const invited = requireInvitation(deps, secret);
+  await requireMaker(deps, invited);
   await closeInvitation(deps, invited);
   const { name: Name, groups: Groups, reads: Reads, untilMs } = invited;
   const Person = ACLPerson.of({ Name, Groups, Reads, Datacenter: deps.datacenter });

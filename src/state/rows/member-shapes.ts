@@ -87,6 +87,8 @@ export const StoredGuest = z.object({
   sites: TEXTS,
   /** False once it was used, replaced or withdrawn. */
   isOpen: z.boolean(),
+  /** The token that has made it. */
+  maker: z.exactOptional(z.object({ accessorId: z.string(), secretHash: z.string() })),
   sinceMs: z.number(),
   untilMs: z.number(),
 });
