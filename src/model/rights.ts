@@ -93,7 +93,7 @@ export const RIGHTS = {
   session: {
     uses: PORT_CALLS,
     withdrawals: ['person-remove', 'person-logout', 'guest-expire', 'person-deny', 'group-delete'],
-    entries: ['token', 'login', 'acl', 'certificates', 'intention'],
+    entries: ['token', 'login', 'invitation', 'acl', 'certificates', 'intention'],
   },
   /** A token may read keys, and act as a service. */
   token: {

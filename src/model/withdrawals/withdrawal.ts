@@ -10,6 +10,7 @@ const WITHDRAWAL_KINDS = {
   certificates: 'the mark with which the serial numbers of one holder begin',
   token: 'the digest of the secret of a deleted token',
   login: 'the same for a local login that has ended',
+  invitation: 'the digest of the secret of a guest, which was used, replaced or withdrawn',
   acl: 'the mesh or datacenter, the kind and the ID of an ACL object that was narrowed or deleted',
   secret: 'the digest of a secret that an expelled or lost node knows',
   permit: 'the mesh, and the name of the policy of a removed permit',

@@ -13,6 +13,7 @@ import { isExpired } from '../../acl/expiry.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { DAY_MS, MINUTE_MS, SECOND_MS } from '../../base/time.ts';
 import { digestOf } from '../../federation/members/digest.ts';
+import { isWithdrawn } from '../../federation/withdrawals/ledger.ts';
 import { ACLToken } from '../../model/acl/acl.ts';
 import { GROUPS_MAX } from '../../model/ca/identity.ts';
 import { isPlainName } from '../../model/catalog/own-sidecar.ts';
@@ -109,9 +110,14 @@ function refuseSecondHolder({ store, clock }: WriteDeps, caller: string): void {
   );
 }
 
+/** The row of an old image is still open, but other datacenters tell it the entries of the ledger. */
+function isUnused(reader: StoreReader, { id, isOpen }: Invited): boolean {
+  return isOpen && !isWithdrawn(reader, 'invitation', id);
+}
+
 /** Includes those whose time is over, or whose maker is gone. A restore can revive that token. */
 export function listUnusedInvitations(reader: StoreReader): readonly Invited[] {
-  return checkedRecordsIn(reader, ROWS.guests).filter(({ isOpen }) => isOpen);
+  return checkedRecordsIn(reader, ROWS.guests).filter((one) => isUnused(reader, one));
 }
 
 /** Those that can still be redeemed, if their maker has the right to invite. */
@@ -130,8 +136,9 @@ export function closeInvitation({ raftApply }: WriteDeps, invited: Invited): Pro
 
 /** Throws a refusal unless the secret is that of an open invitation. */
 export function requireInvitation({ store, clock }: WriteDeps, secret: string): Invited {
-  const invited = checkedRecordIn(store.view(), ROWS.guests.at(digestOf(secret)));
-  if (invited?.isOpen && invited.untilMs > clock.now()) return invited;
+  const view = store.view();
+  const invited = checkedRecordIn(view, ROWS.guests.at(digestOf(secret)));
+  if (invited && isUnused(view, invited) && invited.untilMs > clock.now()) return invited;
   throw new RpcError(
     `${PERMISSION_DENIED}: this invitation was used or withdrawn, or its time is over: ask for a new one`,
   );

@@ -1,6 +1,8 @@
-/** Goal: the line of a guest gives nothing to somebody who has left. */
+/** Goal: the line of a guest gives nothing to somebody who has left, also if its hub goes back in time. */
 
+import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
+import { MINUTE_MS } from '../../../src/base/time.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { findLine } from '../laptops/laptop.ts';
 import { LONG, PeopleScene } from './scene.ts';
@@ -36,4 +38,35 @@ test('an unused line ends with the token that has made it, or with its right', L
   const listed = await fleet.succeed('people');
   expect(listed).toMatch(/bob +guest/);
   expect(listed).not.toContain('spare');
+});
+
+test('an old image of the hub revives no line that was used or withdrawn', LONG, async () => {
+  const people = await PeopleScene.start(1);
+  const { fleet, scene } = people;
+  const { hub, simulation } = scene;
+  await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+  await hub.until(scene.token, '/v1/catalog/nodes?dc=west');
+  const invite = async (name: string) =>
+    findLine(await fleet.succeed(`people invite -for=2h -group=it ${name}`));
+  const [used, withdrawn, open] = [await invite('bob'), await invite('eve'), await invite('ann')];
+  const { disk } = hub.host.world;
+  const read = async (path: string) => [path, await disk.readFile(path)] as const;
+  const image = await simulation.settle(Promise.all(hub.host.disk.files.map(read)));
+
+  await people.newLaptop().succeed(`login ${used}`);
+  for (const name of ['bob', 'eve']) await fleet.succeed(`people remove ${name}`);
+  await people.pass(MINUTE_MS);
+  hub.kill();
+  hub.host.disk.wipe();
+  for (const [path, content] of image) {
+    await simulation.settle(hub.host.world.disk.makeDirectory(dirname(path)));
+    await simulation.settle(hub.host.world.disk.writeFileAtomic(path, content));
+  }
+  await hub.start();
+  await people.pass(MINUTE_MS);
+
+  for (const line of [used, withdrawn])
+    expect((await people.newLaptop().run(`login ${line}`)).text).toContain('used or withdrawn');
+  expect(await fleet.succeed('people')).not.toMatch(/bob|eve/);
+  await people.newLaptop().succeed(`login ${open}`);
 });

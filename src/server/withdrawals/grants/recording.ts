@@ -46,6 +46,7 @@ import {
   tokenBySecret,
   tokens,
 } from '../../../state/store/read/acl.ts';
+import { checkedRecordIn } from '../../../state/store/read/checked-record.ts';
 import {
   intentionById,
   SERVICE_INTENTIONS,
@@ -192,11 +193,14 @@ const WATCHED = new Map([
     changes: listFleetChanges,
   }),
   watch<SystemMetadataRequest>(COMMAND_TYPES.SystemMetadata, {
-    concerns: ({ Entry }) => Entry?.Key === ROWS.shares.name,
-    changes: (write) =>
-      compareLists(write, 'share', (reader) =>
-        (readableShares(reader) ?? []).flatMap(({ prefix, to }) => to.map((one) => [prefix, one])),
-      ),
+    concerns: ({ Entry }) =>
+      Entry?.Key === ROWS.shares.name || Entry?.Key.startsWith(ROWS.guests.prefix) === true,
+    changes(write) {
+      const key = write.request.Entry?.Key ?? '';
+      return key === ROWS.shares.name
+        ? compareLists(write, 'share', readShares)
+        : listClosedInvitation(write, key.slice(ROWS.guests.prefix.length));
+    },
   }),
 ]);
 
@@ -327,6 +331,20 @@ function compareRules(was: SourceIntention | undefined, is: SourceIntention | un
   const rule = encode(SourceIntention, SourceIntention.of({ Action, Permissions, ExpiresAt }));
   const Detail = Buffer.from(rule).toString('base64');
   return { is: isNarrower ? 'withdrawn' : 'amended', Detail } as const;
+}
+
+function readShares(reader: StoreReader): readonly (readonly string[])[] {
+  return (readableShares(reader) ?? []).flatMap(({ prefix, to }) => to.map((one) => [prefix, one]));
+}
+
+/** The hub asks the ledger before it takes an invitation, so no state needs a correction for this entry. */
+function listClosedInvitation(
+  { before, after, clock }: Write<unknown>,
+  id: string,
+): readonly Change[] {
+  const [was, is] = [before, after].map((reader) => checkedRecordIn(reader, ROWS.guests.at(id)));
+  if (!was?.isOpen || is?.isOpen || was.untilMs <= clock.now()) return [];
+  return [{ Kind: 'invitation', Name: id, is: 'withdrawn', UntilMs: was.untilMs }];
 }
 
 /** For the grants of one datacenter, which `read` lists by the parts of their names. */
