@@ -16,6 +16,7 @@ import type { Guard } from '../../src/rpc/guard.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { withNewTokens } from '../../src/rpc/tokens/new-tokens.ts';
 import { SecondaryTokens } from '../../src/rpc/tokens/secondary-tokens.ts';
+import type { ClockCheck } from '../../src/server/autopilot/clock-check.ts';
 import type { BootstrapReset, ReadDeps, ServerAcls } from '../../src/server/endpoints/deps.ts';
 import { readable } from '../../src/server/endpoints/read.ts';
 import { requireCurrentRights } from '../../src/server/endpoints/rights-read.ts';
@@ -174,14 +175,14 @@ export function restoredGuard(deps: ReadDeps, acls: ServerAcls): TokenResolver {
 export function tokenDuties(
   { plan, role, world, log }: Foundation,
   { store, raftApply }: ConsensusParts,
-  isClockWrong: () => Promise<boolean>,
+  clockCheck: ClockCheck,
 ): readonly ChildSpec[] {
   if (!plan.acls.enabled) return [];
   return [
     tokenExpiryDuty({
       log: log.child('leader-duties').child('token-expiry'),
       clock: world.clock,
-      isClockWrong,
+      clockCheck,
       store,
       raftApply,
       scopes: role.isPrimary ? ['local', 'global'] : ['local'],
@@ -189,7 +190,7 @@ export function tokenDuties(
     loginRecheckDuty({
       log: log.child('leader-duties').child('login-recheck'),
       clock: world.clock,
-      isClockWrong,
+      clockCheck,
       world,
       store,
       raftApply,

@@ -10,6 +10,7 @@ import { serverOfMember } from '../../src/model/cluster/consul-tags.ts';
 import { serverMembers } from '../../src/model/cluster/member.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import type { RouterView } from '../../src/rpc/router-view.ts';
+import type { ClockCheck } from '../../src/server/autopilot/clock-check.ts';
 import type { InsecureDeps } from '../../src/server/endpoints/auto-encrypt.ts';
 import type {
   ConsensusView,
@@ -48,7 +49,7 @@ export interface EndpointSources {
   readonly rpc: RpcCaller;
   readonly router: () => RouterView;
   readonly status: StatusSources;
-  readonly isClockWrong: () => Promise<boolean>;
+  readonly clockCheck: ClockCheck;
   readonly replication: () => ReplicationAccess | undefined;
 }
 
@@ -74,7 +75,7 @@ export function endpointDeps(sources: EndpointSources): PortDeps {
       : undefined,
     siteLinks: () => base.views.siteLinks,
     status: sources.status,
-    isClockWrong: sources.isClockWrong,
+    clockCheck: sources.clockCheck,
     store: sources.store,
     rights: base.rights?.all,
     rpc: sources.rpc,

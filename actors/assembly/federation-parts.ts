@@ -142,7 +142,8 @@ function caOwnerSpec({ base, raft, rpc }: Lasting, copying: CaOwnerDeps['copying
     clock: world.clock,
     random: world.random,
     world: caWorld(base),
-    readClockOffsets: () => readClockOffsets(base, raft, rpc),
+    readClockOffsets: async () =>
+      (await readClockOffsets(base, raft, rpc)).filter((ms) => ms !== null),
     settings: { provider, config: configInFile(caConfig, provider) },
     token: () => replicationToken(base),
   });

@@ -161,10 +161,9 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
   const status = statusSources(base, raft, rpc, { copies, conflicts });
   const autopilot = autopilotDuty(base, raft, rpc);
   const clockCheck = new ClockCheck(base.world.clock, () => readClockOffsets(base, raft, rpc));
-  const isClockWrong = () => clockCheck.isWrong();
   const deps = endpointDeps({
     status,
-    isClockWrong,
+    clockCheck,
     ...raft,
     raftApply: primary.raftApply,
     base,
@@ -247,7 +246,7 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
       ),
       leaderSpec(base, { ...raft, barrier }, () => [
         ...storeDuties(base, raft),
-        ...tokenDuties(base, raft, isClockWrong),
+        ...tokenDuties(base, raft, clockCheck),
         autopilot,
         betterLeaderDuty(base, raft, rpc),
         ...backups.duties,

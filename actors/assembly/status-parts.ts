@@ -18,6 +18,7 @@ import type { StatusSources } from '../../src/federation/status/server-report.ts
 import { serverOfMember, type TaggedServer } from '../../src/model/cluster/consul-tags.ts';
 import { type MembersView, serverMembers } from '../../src/model/cluster/member.ts';
 import { RpcError } from '../../src/rpc/method.ts';
+import type { ClockOffsets } from '../../src/server/autopilot/clock-check.ts';
 import { sharedKeyCopies } from '../../src/server/shares/view.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 import { nodeById } from '../../src/state/store/index.ts';
@@ -78,18 +79,18 @@ export function listVoters(base: Foundation, raft: RaftParts): readonly ProbedSe
   }));
 }
 
-/** By how much the clocks of the other voters are ahead. One that does not say is left out. */
+/** A server of Consul cannot tell its time, and is left out. */
 export async function readClockOffsets(
   base: Foundation,
   raft: RaftParts,
   { pool }: ServerRpcParts,
-): Promise<readonly number[]> {
+): Promise<ClockOffsets> {
   const deps = { ...base.clusterWorld, tls: base.tls, datacenter: base.plan.datacenter, pool };
   const others = listVoters(base, raft).filter(({ id }) => id !== base.nodeId);
   const contacts = await Promise.all(
     others.map((voter) => probeServer(deps, voter, CLOCK_LIMIT_MS)),
   );
-  return contacts.flatMap((contact) => contact?.clockOffsetMs ?? []);
+  return contacts.flatMap((contact) => (contact ? (contact.clockOffsetMs ?? []) : null));
 }
 
 export function statusSources(

@@ -18,7 +18,7 @@ import type { ServerRpcParts } from './rpc-parts.ts';
 export function withdrawalDuties(
   base: Foundation,
   { server }: ServerRpcParts,
-  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'acls' | 'connect' | 'isClockWrong'>,
+  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'acls' | 'connect' | 'clockCheck'>,
   { acls, others }: { readonly acls: StoredAcls | null; readonly others: () => readonly string[] },
 ): readonly ChildSpec[] {
   const deps = { ...endpoints, others, log: base.log.child('withdrawals') };

@@ -1,6 +1,6 @@
 /**
  * Removes expired tokens and intentions while this server leads. They are invalid already: whoever
- * decides by one checks the expiration time itself. A leader with a wrong clock leaves them to its successor.
+ * decides by one checks the expiration time itself. Most voters must have reached that time too.
  */
 
 import { fromCallback, fromPromise } from 'xstate';
@@ -9,6 +9,7 @@ import type { ChildSpec } from '../../machines/supervisor.types.ts';
 import { HIDDEN_SECRET } from '../../src/acl/builtin.ts';
 import { isExpired } from '../../src/acl/expiry.ts';
 import { ACLTokenBatchDeleteRequest } from '../../src/model/acl/acl.ts';
+import { readAgreedNow } from '../../src/server/autopilot/clock-check.ts';
 import type { Needs } from '../../src/server/endpoints/deps.ts';
 import {
   type ExpiryDeps,
@@ -29,7 +30,7 @@ import { followStore } from '../federation/store-watch.ts';
 /** Maximum number of tokens that one command removes. */
 const BATCH_MAX = 4096;
 
-export interface TokenExpiryDeps extends Needs<'isClockWrong'> {
+export interface TokenExpiryDeps extends Needs<'clockCheck'> {
   readonly log: Log;
   readonly clock: Clock;
   readonly store: StoreSource;
@@ -95,9 +96,10 @@ function expiringIn(reader: StoreReader, { scopes }: TokenExpiryDeps) {
 async function removeExpired(deps: TokenExpiryDeps): Promise<boolean> {
   const { clock, log, raftApply, store } = deps;
   const { expiring, open } = expiringIn(store.view(), deps);
-  const removed = expiring.filter((token) => isExpired(token, clock)).concat(open);
+  const due = expiring.filter((token) => isExpired(token, clock));
+  const agreedMs = due.length === 0 ? 0 : await readAgreedNow(deps);
+  const removed = due.filter((token) => isExpired(token, { now: () => agreedMs })).concat(open);
   if (removed.length === 0) return expiring.length > 0;
-  if (await deps.isClockWrong?.()) return true;
   const TokenIDs = removed.slice(0, BATCH_MAX).map(({ AccessorID }) => AccessorID);
   await raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
   log.info('removed expired tokens', { tokens: TokenIDs.length });

@@ -12,7 +12,7 @@ export function expires({ ExpirationTime }: Expiring): boolean {
   return ExpirationTime !== null && !isZeroTime(ExpirationTime);
 }
 
-export function isExpired({ ExpirationTime }: Expiring, clock: Clock): boolean {
+export function isExpired({ ExpirationTime }: Expiring, clock: Pick<Clock, 'now'>): boolean {
   if (ExpirationTime === null || isZeroTime(ExpirationTime)) return false;
   return ExpirationTime.unixSeconds * 1000 + ExpirationTime.nanoseconds / NS_PER_MS <= clock.now();
 }

@@ -1,54 +1,81 @@
 /**
- * Tells a server whether the other voters outvote its clock. Such a leader hands over, but only after some
- * seconds (`better-leader.ts`). Until then it must not delete what seems to have expired, which nobody could undo.
+ * Compares the clock of a server with those of the other voters. A leader that they outvote hands over, but only
+ * after some seconds, and not at all if a silent voter leaves no majority (`better-leader.ts`). Meanwhile it must
+ * not delete what seems to have expired, which nobody could undo.
  */
 
 import { SECOND_MS } from '../../base/time.ts';
 import type { Clock } from '../../world/world.ts';
 import { CLOCK_TOLERANCE_MS } from './better-leader.ts';
 
-/** An older verdict is still used, while the voters are asked again. */
+/** An older survey is still used, while the voters are asked again. */
 const RECENT_MS = 10 * SECOND_MS;
 
-interface Verdict {
+/** How far the clocks of the other voters are ahead; `null` for one that has not answered. */
+export type ClockOffsets = readonly (number | null)[];
+
+interface Survey {
   readonly askedAtMs: number;
   /** The wall clock less the monotonic one. A change shows that the clock was set. */
   readonly wallOffsetMs: number;
-  readonly isWrong: Promise<boolean>;
+  readonly offsets: Promise<ClockOffsets>;
 }
 
 export class ClockCheck {
   readonly #clock: Pick<Clock, 'now' | 'monotonic'>;
-  readonly #readOffsets: () => Promise<readonly number[]>;
-  #verdict: Verdict | undefined;
+  readonly #readOffsets: () => Promise<ClockOffsets>;
+  #survey: Survey | undefined;
 
-  /** `readOffsets` resolves with how far the clocks of the other voters are ahead, and never rejects. */
-  constructor(
-    clock: Pick<Clock, 'now' | 'monotonic'>,
-    readOffsets: () => Promise<readonly number[]>,
-  ) {
+  /** `readOffsets` never rejects. */
+  constructor(clock: Pick<Clock, 'now' | 'monotonic'>, readOffsets: () => Promise<ClockOffsets>) {
     this.#clock = clock;
     this.#readOffsets = readOffsets;
   }
 
-  /** Waits for the other voters only the first time, and after the clock was set. */
-  isWrong(): Promise<boolean> {
-    const askedAtMs = this.#clock.monotonic();
-    const wallOffsetMs = this.#clock.now() - askedAtMs;
-    const known = this.#verdict;
-    if (known === undefined || Math.abs(wallOffsetMs - known.wallOffsetMs) > SECOND_MS) {
-      this.#verdict = { askedAtMs, wallOffsetMs, isWrong: this.#readOffsets().then(isOutvoted) };
-      return this.#verdict.isWrong;
-    }
-    if (askedAtMs - known.askedAtMs > RECENT_MS) void this.#renew({ ...known, askedAtMs });
-    return known.isWrong;
+  async isWrong(): Promise<boolean> {
+    const offsets = await this.#findSurvey().offsets;
+    return isOutvoted(offsets.filter((ms) => ms !== null));
   }
 
-  async #renew(former: Verdict): Promise<void> {
-    this.#verdict = former;
-    const isWrong = Promise.resolve(isOutvoted(await this.#readOffsets()));
-    if (this.#verdict === former) this.#verdict = { ...former, isWrong };
+  /**
+   * The time that most voters have reached, and at most this server's. It is `-Infinity` while most are silent.
+   */
+  async agreedNow(): Promise<number> {
+    const known = this.#findSurvey();
+    // A moment of silence must not count for as long as an answer does.
+    if (findLeadMs(await known.offsets) === Infinity && this.#survey === known)
+      this.#survey = undefined;
+    // The clock may have been set during the wait, so it is read together with the survey that fits it.
+    const [nowMs, { offsets }] = [this.#clock.now(), this.#findSurvey()];
+    return nowMs - findLeadMs(await offsets);
   }
+
+  /** A caller waits for the other voters only the first time, and after the clock was set. */
+  #findSurvey(): Survey {
+    const askedAtMs = this.#clock.monotonic();
+    const wallOffsetMs = this.#clock.now() - askedAtMs;
+    const known = this.#survey;
+    if (known === undefined || Math.abs(wallOffsetMs - known.wallOffsetMs) > SECOND_MS) {
+      this.#survey = { askedAtMs, wallOffsetMs, offsets: this.#readOffsets() };
+      return this.#survey;
+    }
+    if (askedAtMs - known.askedAtMs > RECENT_MS) void this.#renew({ ...known, askedAtMs });
+    return known;
+  }
+
+  async #renew(former: Survey): Promise<void> {
+    this.#survey = former;
+    const offsets = Promise.resolve(await this.#readOffsets());
+    if (this.#survey === former) this.#survey = { ...former, offsets };
+  }
+}
+
+/** The time by which a leader may delete what has ended. */
+export async function readAgreedNow(deps: {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly clockCheck?: Pick<ClockCheck, 'agreedNow'>;
+}): Promise<number> {
+  return (await deps.clockCheck?.agreedNow()) ?? deps.clock.now();
 }
 
 /** Where no majority agrees on any time, no server is better, and so this one goes on. */
@@ -57,4 +84,12 @@ function isOutvoted(ofOthersMs: readonly number[]): boolean {
   const hasMajority = (ownMs: number): boolean =>
     allMs.filter((ms) => Math.abs(ms - ownMs) <= CLOCK_TOLERANCE_MS).length > allMs.length / 2;
   return !hasMajority(0) && ofOthersMs.some(hasMajority);
+}
+
+/** How far this server is ahead of the time that most voters have reached; 0 within the tolerance. */
+function findLeadMs(ofOthers: ClockOffsets): number {
+  const allMs = [0, ...ofOthers];
+  const latestFirst = allMs.filter((ms) => ms !== null).sort((a, b) => b - a);
+  const leadMs = -(latestFirst[Math.floor(allMs.length / 2)] ?? -Infinity);
+  return leadMs > CLOCK_TOLERANCE_MS ? leadMs : 0;
 }

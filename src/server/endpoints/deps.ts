@@ -29,6 +29,7 @@ import type { DryRunStore, StoreSource } from '../../state/store/store.ts';
 import type { Codec } from '../../wire/msgpack/codec.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock, Random } from '../../world/world.ts';
+import type { ClockCheck } from '../autopilot/clock-check.ts';
 import type { CaWorld } from '../ca/vault/host.ts';
 import type { ShareChanges } from '../shares/owner.ts';
 
@@ -215,8 +216,8 @@ interface SharedDeps extends ReadDeps {
    */
   lanMembers?(needed?: 'servers'): Iterable<Member>;
   wanMembers?(): Iterable<Member>;
-  /** Whether most voters agree on another time than this server's. Absent: this server is alone. */
-  readonly isClockWrong?: () => Promise<boolean>;
+  /** Compares this server's time with that of the other voters. Absent: this server is alone. */
+  readonly clockCheck?: Pick<ClockCheck, 'isWrong' | 'agreedNow'>;
 }
 
 export type Needs<Name extends keyof SharedDeps> = Pick<SharedDeps, Name>;

@@ -15,6 +15,8 @@ import { maxIndex } from '../../state/store/index-rows.ts';
 import { aclTokensTable, systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
+import { CLOCK_TOLERANCE_MS } from '../autopilot/better-leader.ts';
+import { readAgreedNow } from '../autopilot/clock-check.ts';
 import { serveWrite } from '../history/authors.ts';
 import { type CallableDeps, listPersonCallables } from '../people/callable.ts';
 import { personSigner } from '../people/certificates.ts';
@@ -40,13 +42,13 @@ import type { Needs } from './deps.ts';
 import { answerRead, readable } from './read.ts';
 import { answerRightsRead, viewOfRights } from './rights-read.ts';
 
-type PeopleDeps = CaDeps & CallableDeps & Needs<'acls' | 'intentionPolicy' | 'isClockWrong'>;
+type PeopleDeps = CaDeps & CallableDeps & Needs<'acls' | 'intentionPolicy' | 'clockCheck'>;
 
 const CONSISTENT = { AllowStale: false, RequireConsistent: true };
 /** There, an Envoy admits every certificate that none of its rules names. */
 const OPEN_BY_DEFAULT =
   'people get no certificate while calls are allowed by default: set default_intention_policy = "deny"';
-/** The laptop would keep a certificate with wrong dates for minutes. */
+/** The laptop would keep a certificate with wrong dates for minutes, or be told that its line has ended. */
 const WRONG_CLOCK = "the leader's clock differs from those of most servers: try again";
 
 export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
@@ -75,7 +77,7 @@ export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
     serve(method.PEOPLE_SIGN, async (request) => {
       requireSupport(deps);
       if (intentionsDefault(deps) === 'allow') throw new RpcError(OPEN_BY_DEFAULT);
-      if (await deps.isClockWrong?.()) throw new RpcError(WRONG_CLOCK);
+      if (await deps.clockCheck?.isWrong()) throw new RpcError(WRONG_CLOCK);
       return sign(request);
     }),
     serve(method.PEOPLE_CALLABLE, ({ Service: service, Place: place, Token }) => {
@@ -89,11 +91,15 @@ export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
       })),
     ),
     serveWrite(deps, method.PEOPLE_INVITE, (deps, request) =>
-      oneAtATime(() => inviteGuest(deps, request)),
+      oneAtATime(async () => {
+        await requireAgreedClock(deps);
+        return inviteGuest(deps, request);
+      }),
     ),
     serveWrite(deps, method.PEOPLE_REDEEM, async (deps, { Secret }) => {
       // A wrong secret takes no place in the queue.
       await readable(deps, { AllowStale: false, RequireConsistent: false });
+      if (await deps.clockCheck?.isWrong()) throw new RpcError(WRONG_CLOCK);
       requireInvitation(deps, Secret);
       return oneAtATime(() => redeemInvitation(deps, Secret));
     }),
@@ -107,6 +113,13 @@ function requireSupport(deps: PeopleDeps): void {
   if (deps.acls === null) throw new RpcError(ACL_DISABLED);
   if (!storesOwnRows(deps))
     throw new RpcError('a server of Consul 1.8 cannot store what people need: upgrade it first');
+}
+
+/** A leader that is ahead would admit the guest for too long, and delete the invitations of others. */
+async function requireAgreedClock(deps: PeopleDeps): Promise<void> {
+  const nowMs = deps.clock.now();
+  const isAhead = nowMs - (await readAgreedNow(deps)) > CLOCK_TOLERANCE_MS;
+  if (isAhead || (await deps.clockCheck?.isWrong())) throw new RpcError(WRONG_CLOCK);
 }
 
 function personOfInvitation({ name, groups, reads }: Invited) {

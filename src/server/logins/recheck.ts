@@ -53,7 +53,7 @@ const DEFINITE: ReadonlySet<string> = new Set([
   ...['interaction_required', 'login_required', 'consent_required'],
 ]);
 
-export interface RecheckDeps extends Needs<'isClockWrong'> {
+export interface RecheckDeps extends Needs<'clockCheck'> {
   readonly store: StoreSource;
   readonly raftApply: RaftApply;
   readonly clock: Clock;
@@ -152,7 +152,7 @@ function dueSessions({ store, clock, ownsGlobalTokens }: RecheckDeps, row: ACLAu
 async function recheckSession(deps: RecheckDeps, row: ACLAuthMethod, token: ACLToken) {
   const grant = checkedRecordIn(deps.store.view(), ROWS.grants.at(token.AccessorID));
   // Only its age ends a session without a grant.
-  if (grant === null && (await deps.isClockWrong?.())) return;
+  if (grant === null && (await deps.clockCheck?.isWrong())) return;
   const reason =
     grant === null
       ? 'the servers have no refresh token to ask the provider with'

@@ -14,7 +14,7 @@ import { findStaleWaits } from '../endpoints/stale-waits.ts';
 /** Within this time the laptop has tried its next gateways, and each of those its next server. */
 const YIELD_MS = 2.5 * SECOND_MS;
 
-type Deps = Needs<'clock' | 'consensus' | 'isClockWrong'>;
+type Deps = Needs<'clock' | 'consensus' | 'clockCheck'>;
 
 export class ServerFitness {
   readonly #deps: Deps;
@@ -26,7 +26,7 @@ export class ServerFitness {
   async isUnfit(): Promise<boolean> {
     const { leading, leaderAddress, lastContactMs } = this.#deps.consensus.view();
     const follows = leaderAddress !== null && (lastContactMs ?? 0) <= OUTDATED_AFTER_MS;
-    return !(leading || follows) || (await this.#deps.isClockWrong?.()) === true;
+    return !(leading || follows) || (await this.#deps.clockCheck?.isWrong()) === true;
   }
 
   yieldToOthers(): Promise<void> {

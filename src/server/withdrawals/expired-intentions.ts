@@ -8,11 +8,12 @@ import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { decode } from '../../wire/msgpack/schema.ts';
+import { readAgreedNow } from '../autopilot/clock-check.ts';
 import type { Needs } from '../endpoints/deps.ts';
 import { storedEntries } from '../endpoints/stored-entries.ts';
 
 export type ExpiryDeps = Parameters<typeof storedEntries>[0] &
-  Needs<'isClockWrong'> & {
+  Needs<'clockCheck'> & {
     /** Replication removes them in the other datacenters. */
     isPrimary(): boolean;
   };
@@ -41,10 +42,11 @@ export function listExpiringEntries(reader: StoreReader): readonly ConfigEntryRo
 
 /** Resolves with whether any intention expires, now or later. */
 export async function removeExpiredIntentions(deps: ExpiryDeps): Promise<boolean> {
-  const [expiring, nowMs] = [listExpiringEntries(deps.store.view()), deps.clock.now()];
-  const due = deps.isPrimary() ? expiring.filter((row) => hasEnded(firstEndIn(row), nowMs)) : [];
-  if (due.length > 0 && (await deps.isClockWrong?.())) return true;
-  for (const { Name } of due)
+  const expiring = listExpiringEntries(deps.store.view());
+  const listDue = (atMs: number) => expiring.filter((row) => hasEnded(firstEndIn(row), atMs));
+  if (!deps.isPrimary() || listDue(deps.clock.now()).length === 0) return expiring.length > 0;
+  const nowMs = await readAgreedNow(deps);
+  for (const { Name } of listDue(nowMs))
     await deleteSources(storedEntries(deps), Name, (one) => hasEnded(endOfIntention(one), nowMs));
   return expiring.length > 0;
 }

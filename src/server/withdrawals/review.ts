@@ -20,6 +20,8 @@ import * as tables from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
 import { inTurns, type Steps } from '../../world/turns.ts';
+import { readAgreedNow } from '../autopilot/clock-check.ts';
+import type { Needs } from '../endpoints/deps.ts';
 import { listRevisions, writeRevisions } from '../people/revision.ts';
 import type { Holder, HolderDeps } from './holders.ts';
 
@@ -37,7 +39,7 @@ const RIGHTS_TABLES = [
   tables.aclRolesTable,
 ];
 
-export interface ReviewDeps extends HolderDeps {
+export interface ReviewDeps extends HolderDeps, Needs<'clockCheck'> {
   readonly log: Log;
   /** By the policies and roles in this server's store. */
   readonly rightsOf: (token: ACLToken) => Authorizer;
@@ -195,8 +197,9 @@ function forget({ raftApply }: HolderDeps, { id }: Holder): Promise<void> {
 }
 
 /** Deletes the entries of the ledger and the holders that can no longer matter. */
-export async function pruneWithdrawals(deps: HolderDeps): Promise<void> {
-  const [view, nowMs] = [deps.store.view(), deps.clock.now()];
+export async function pruneWithdrawals(deps: HolderDeps & Needs<'clockCheck'>): Promise<void> {
+  const nowMs = await readAgreedNow(deps);
+  const view = deps.store.view();
   await pruneLedger(deps.raftApply, view, nowMs);
   const gone = checkedRecordsIn(view, ROWS.holders).filter(
     ({ untilMs, personUri }) => nowMs > untilMs + (personUri ? CLOCKS_MS : FORGOTTEN_AFTER_MS),

@@ -79,14 +79,15 @@ function withExpiry() {
       ACLTokenBatchSetRequest,
       ACLTokenBatchSetRequest.of({ Tokens }),
     );
-  const start = (isClockWrong = async () => false) => {
+  const start = (agreedNow = async () => clock.now()) => {
+    const clockCheck = { agreedNow, isWrong: async () => false };
     const scopes = ['local', 'global'] as const;
-    const duty = tokenExpiryDuty({ log, clock, store: fsm.store, raftApply, scopes, isClockWrong });
+    const duty = tokenExpiryDuty({ log, clock, store: fsm.store, raftApply, scopes, clockCheck });
     const actor = createActor(duty.logic, { clock, input: duty.input } as never).start();
     onTestFinished(() => void actor.stop());
     return actor;
   };
-  return { simulation, secrets, token, store, start };
+  return { simulation, secrets, token, store, start, clock };
 }
 
 test('a leader removes expired tokens within a second, and one without its secret at once', async () => {
@@ -100,14 +101,14 @@ test('a leader removes expired tokens within a second, and one without its secre
   expect(secrets()).toEqual(['c', 'd']);
 });
 
-test('a leader removes no token while its clock is wrong', async () => {
-  const { simulation, secrets, token, store, start } = withExpiry();
+test('a leader removes no token until most voters have reached its end', async () => {
+  const { simulation, secrets, token, store, start, clock } = withExpiry();
   await store(token('a', 5_000));
-  let isWrong = true;
-  start(async () => isWrong);
+  let leadMs = 60_000;
+  start(async () => clock.now() - leadMs);
   await simulation.run(20_000);
   expect(secrets()).toEqual(['a']);
-  isWrong = false;
+  leadMs = 0;
   await simulation.run(1_200);
   expect(secrets()).toEqual([]);
 });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { HOUR_MS, MINUTE_MS } from '../../../src/base/time.ts';
-import { ClockCheck } from '../../../src/server/autopilot/clock-check.ts';
+import { ClockCheck, type ClockOffsets } from '../../../src/server/autopilot/clock-check.ts';
 
-function start(offsetsMs: readonly number[]) {
+function start(offsetsMs: ClockOffsets) {
   const host = { offsetsMs, runningMs: 0, skewMs: 0, questions: 0 };
   const clock = { monotonic: () => host.runningMs, now: () => host.runningMs + host.skewMs };
   const check = new ClockCheck(clock, async () => {
@@ -21,6 +21,26 @@ test.each([
   ['one of two behind three', [0, HOUR_MS, HOUR_MS, HOUR_MS], true],
 ])('only a majority makes a clock wrong: %s', async (_, offsetsMs, isWrong) => {
   expect(await start(offsetsMs).check.isWrong()).toBe(isWrong);
+});
+
+test.each([
+  ['a lone server', [], 0],
+  ['a small difference', [-5, null], 0],
+  ['one other is behind', [0, -HOUR_MS], 0],
+  ['the others are ahead', [HOUR_MS, HOUR_MS], 0],
+  ['the others are behind', [-HOUR_MS, -2 * HOUR_MS], -HOUR_MS],
+  ['one is behind, and one is silent', [-HOUR_MS, null], -HOUR_MS],
+  ['two of five agree, and two are silent', [0, -HOUR_MS, null, null], -HOUR_MS],
+  ['most are silent', [null, null], -Infinity],
+])('the agreed time is one that most voters have reached: %s', async (_, offsetsMs, agreedMs) => {
+  expect(await start(offsetsMs).check.agreedNow()).toBe(agreedMs);
+});
+
+test('silent voters are asked again for the agreed time', async () => {
+  const { host, check } = start([null, null]);
+  expect(await check.isWrong()).toBe(false);
+  host.offsetsMs = [0, null];
+  expect([await check.agreedNow(), await check.agreedNow(), host.questions]).toEqual([0, 0, 2]);
 });
 
 test('the voters are asked at once after a jump, and otherwise now and then', async () => {

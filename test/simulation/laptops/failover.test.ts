@@ -22,7 +22,7 @@ const RECOVERY_MS = 30 * SECOND_MS;
 async function startHub(seed: number) {
   const scene = await SiteScene.of(seed);
   const second = await scene.add(scene.host('hub-2', 'gateway'), 'kind=server&name=hub-2');
-  await scene.add(scene.host('hub-3', 'none'), 'kind=server&name=hub-3');
+  const third = await scene.add(scene.host('hub-3', 'none'), 'kind=server&name=hub-3');
   const app = await scene.add(scene.host('app-1', 'none'), 'kind=client&name=app-1');
   const succeed = async (line: string, at = second): Promise<string> => {
     const { exit, text } = await scene.run(at, line);
@@ -36,7 +36,7 @@ async function startHub(seed: number) {
     expect(FailureTolerance).toBe(1);
     expect((await scene.json(second, 'GET', '/v1/internal/people/hub')).Addresses).toHaveLength(2);
   });
-  return { scene, succeed };
+  return { scene, succeed, third };
 }
 
 /** The fault strikes hub-1, which leads, and whose address the laptops try first. */
@@ -102,3 +102,24 @@ test.each(seeds([], [1, 2]))("seed %i: the leader's clock jumps back", LONG, (se
     host.clockSkewMs -= 30 * MINUTE_MS;
   }),
 );
+
+test.each(seeds([], [1]))('seed %i: a clock jumps while a voter is off', LONG, async (seed) => {
+  const { scene, succeed, third } = await startHub(seed);
+  const { hub, simulation } = scene;
+  const bob = new SimulatedLaptop(scene, 1);
+  await bob.succeed(`login ${findLine(await succeed('people invite -for=2h -allow=wiki bob'))}`);
+  const unused = findLine(await succeed('people invite -for=2h -allow=wiki eve'));
+  third.kill();
+  await simulation.run(RECOVERY_MS);
+
+  hub.host.clockSkewMs += 3 * HOUR_MS;
+  await simulation.run(RECOVERY_MS);
+  const invited = await scene.run(hub, 'people invite -for=1h -group=it max');
+  await succeed('people remove -if-exists eve');
+  hub.host.clockSkewMs -= 3 * HOUR_MS;
+  await simulation.run(RECOVERY_MS);
+
+  expect(await bob.run('reach -stdio wiki', withEmptyStream)).toEqual({ exit: 0, text: 'app-1\n' });
+  expect(invited).toEqual({ exit: 1, text: expect.stringContaining("the leader's clock") });
+  expect((await new SimulatedLaptop(scene, 2).run(`login ${unused}`)).exit).toBe(1);
+});
