@@ -21,7 +21,8 @@ export function withdrawalDuties(
   endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'acls' | 'connect' | 'clockCheck'>,
   { acls, others }: { readonly acls: StoredAcls | null; readonly others: () => readonly string[] },
 ): readonly ChildSpec[] {
-  const deps = { ...endpoints, others, log: base.log.child('withdrawals') };
+  const isPrimary = () => base.role.isPrimary;
+  const deps = { ...endpoints, others, isPrimary, log: base.log.child('withdrawals') };
   const rightsOf = acls ? (token: ACLToken) => acls.own.rightsOf(token) : undefined;
   const methods = effectEndpoints({
     ...deps,
@@ -30,7 +31,7 @@ export function withdrawalDuties(
     siteLinks: () => base.views.siteLinks,
   });
   for (const method of guardedAll(endpoints, methods)) server.registry.add(method);
-  const expiry = [intentionExpiryDuty({ ...deps, isPrimary: () => base.role.isPrimary })];
+  const expiry = [intentionExpiryDuty(deps)];
   // Without ACLs anybody can get any certificate, so there is nothing to withdraw.
   if (rightsOf === undefined) return expiry;
   return [

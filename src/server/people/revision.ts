@@ -66,17 +66,25 @@ function hasLinks(token: ACLToken): boolean {
   );
 }
 
-/** The sessions of this datacenter that differ from what the binding rules give now. No rule decides on a guest. */
+/**
+ * The sessions of this datacenter that differ from what the binding rules give now. No rule decides on a guest.
+ * The global sessions of a former primary end: it can no longer change them, and the new one has neither their
+ * rules nor the grants with which to ask their provider.
+ */
 export function* listRevisions(
   reader: StoreReader,
-  datacenter: string,
+  { datacenter, isPrimary }: { readonly datacenter: string; isPrimary(): boolean },
 ): Steps<readonly Revision[]> {
   const index = maxIndex(reader, aclBindingRulesTable.name);
   const revisions: Revision[] = [];
   for (const session of listSessions(reader)) {
-    const { Person } = session;
-    if (Person.Method === '' || Person.Datacenter !== datacenter || AGREED.get(session) === index)
+    const { Person, Local } = session;
+    if (!Local && !isPrimary()) continue;
+    if (Person.Datacenter !== datacenter) {
+      if (!Local) revisions.push({ session, person: null });
       continue;
+    }
+    if (Person.Method === '' || AGREED.get(session) === index) continue;
     const revision = findRevision(reader, session, readStoredIdentity(Person));
     if (revision === undefined) AGREED.set(session, index);
     else revisions.push(revision);

@@ -277,7 +277,7 @@ function leftBehind({ store, role, mesh }: PlanDeps, to: string): readonly strin
   return [
     ...methods.map(
       ({ Name }) =>
-        `The auth method ${Name} makes global tokens, which only a primary can. Create it and its binding rules in ${to}.`,
+        `The auth method ${Name} makes global tokens, which only a primary can. Its people are logged out. Create it and its binding rules in ${to}.`,
     ),
     ...(isOwnRoot
       ? [

@@ -41,6 +41,7 @@ const RIGHTS_TABLES = [
 
 export interface ReviewDeps extends HolderDeps, Needs<'clockCheck'> {
   readonly log: Log;
+  isPrimary(): boolean;
   /** By the policies and roles in this server's store. */
   readonly rightsOf: (token: ACLToken) => Authorizer;
 }
@@ -70,7 +71,7 @@ export function readRightsVersion(reader: StoreReader): number {
  */
 export async function reviewHolders(deps: ReviewDeps, suspects: readonly string[]) {
   const view = deps.store.view();
-  const revisions = await inTurns(listRevisions(view, deps.datacenter), deps.clock);
+  const revisions = await inTurns(listRevisions(view, deps), deps.clock);
   const losses = await inTurns(findLosses(deps, view), deps.clock);
   const confirmed = new Set(suspects);
   const isFinal = ({ holder, isCertain }: Loss): boolean => isCertain || confirmed.has(holder.id);
@@ -85,7 +86,7 @@ export async function reviewHolders(deps: ReviewDeps, suspects: readonly string[
 
 /** Whether a review has still to withdraw something. */
 export function hasLosses(deps: ReviewDeps, reader: StoreReader): boolean {
-  return [findLosses(deps, reader), listRevisions(reader, deps.datacenter)].some((steps) => {
+  return [findLosses(deps, reader), listRevisions(reader, deps)].some((steps) => {
     for (let step = steps.next(); ; step = steps.next())
       if (step.done) return step.value.length > 0;
   });

@@ -1,14 +1,18 @@
-/** Goal: the line of a guest gives nothing to somebody who has left, also if its hub goes back in time. */
+/** Goal: no line and no login stays with somebody who has left, also after a revert or a promotion. */
 
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { MINUTE_MS } from '../../../src/base/time.ts';
+import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { findLine } from '../laptops/laptop.ts';
-import { LONG, PeopleScene } from './scene.ts';
+import { describeAuthMethod } from './bearer-tokens.ts';
+import { LONG, PEOPLE, PeopleScene } from './scene.ts';
 
 useRepeatableSignatures();
 useSynchronousZlib();
+
+const WITHDRAWN_MS = 5 * SECOND_MS;
+const SELF = '/v1/acl/token/self';
 
 test('an unused line ends with the token that has made it, or with its right', LONG, async () => {
   const people = await PeopleScene.start(1);
@@ -69,4 +73,22 @@ test('an old image of the hub revives no line that was used or withdrawn', LONG,
     expect((await people.newLaptop().run(`login ${line}`)).text).toContain('used or withdrawn');
   expect(await fleet.succeed('people')).not.toMatch(/bob|eve/);
   await people.newLaptop().succeed(`login ${open}`);
+});
+
+test('a global session ends when its hub is no longer the primary', LONG, async () => {
+  const people = await PeopleScene.start(1);
+  const { fleet, scene } = people;
+  const west = await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+  await scene.hub.until(scene.token, '/v1/catalog/nodes?dc=west');
+  await fleet.apply(`hub = "hub"\n${PEOPLE}`);
+  const local = await people.logIn('joe@example.com', ['it']);
+  const method = { ...describeAuthMethod('sso'), TokenLocality: 'global' };
+  await people.ask('PUT', '/v1/acl/auth-method/sso', method);
+  const global = await people.logIn('ann@example.com', ['it']);
+  await west.until(global, SELF);
+
+  await scene.eventually(() => fleet.succeed('federation promote -yes west'));
+  await people.pass(WITHDRAWN_MS);
+  for (const at of [scene.hub, west]) expect((await at.ask(global, 'GET', SELF)).status).toBe(403);
+  expect((await scene.hub.ask(local, 'GET', SELF)).status).toBe(200);
 });
