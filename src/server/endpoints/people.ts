@@ -2,8 +2,9 @@
 
 import { ACL_DISABLED } from '../../acl/errors.ts';
 import { isExpired } from '../../acl/expiry.ts';
+import { toPersonName } from '../../acl/login/groups.ts';
 import { WorkQueue } from '../../base/work-queue.ts';
-import { ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
+import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
 import { identityUri } from '../../model/ca/identity.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { type ACLPerson, callerNameOf } from '../../model/people/person.ts';
@@ -144,6 +145,11 @@ function listPeople({ clock, datacenter }: PeopleDeps, reader: StoreReader): Lis
   return [...sessions, ...invited].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
 
+/** A login by `jwt` that is in no group is no session, but may have any rights, and need not expire. */
+function findOwner({ Person, LoggedIn, AuthMethod: Method }: ACLToken) {
+  return Person ?? (LoggedIn && Method ? { Name: toPersonName(LoggedIn), Method } : undefined);
+}
+
 /**
  * A name without its kind means the person and the guest of that name, in any letter case. Records of calls
  * add `@DATACENTER` to a name.
@@ -154,9 +160,11 @@ async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
     [person.Name, callerNameOf(person), `${callerNameOf(person)}@${deps.datacenter}`].some(
       (one) => one.toLowerCase() === Name.toLowerCase(),
     );
-  const sessions = listSessions(view).filter(
-    ({ Person, Local }) => isMeant(Person) && (Local || deps.replication() === undefined),
-  );
+  const sessions = view.scan(aclTokensTable, '').flatMap((token) => {
+    const Person = findOwner(token);
+    const isOwn = token.Local || deps.replication() === undefined;
+    return Person && isOwn && isMeant(Person) ? { Person, AccessorID: token.AccessorID } : [];
+  });
   const invited = listUnusedInvitations(view).filter((one) => isMeant(personOfInvitation(one)));
   if (sessions.length > 0) {
     const TokenIDs = sessions.map(({ AccessorID }) => AccessorID);

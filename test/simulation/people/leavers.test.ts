@@ -92,3 +92,17 @@ test('a global session ends when its hub is no longer the primary', LONG, async 
   for (const at of [scene.hub, west]) expect((await at.ask(global, 'GET', SELF)).status).toBe(403);
   expect((await scene.hub.ask(local, 'GET', SELF)).status).toBe(200);
 });
+
+test('a removal also ends the logins of that name that are in no group', LONG, async () => {
+  const people = await PeopleScene.start(1);
+  const { fleet, scene } = people;
+  const rule = { AuthMethod: 'sso', BindType: 'policy', BindName: 'global-management' };
+  await people.ask('PUT', '/v1/acl/binding-rule', rule);
+  const tokens = [await people.logIn('Ann@example.com', []), await people.logIn('joe', [])];
+  expect((await scene.run(scene.hub, 'people remove guest:joe')).exit).toBe(1);
+
+  expect(await fleet.succeed('people remove ann@example.com')).toContain('Ended 1 session');
+  const statuses = [];
+  for (const token of tokens) statuses.push((await scene.hub.ask(token, 'GET', SELF)).status);
+  expect(statuses).toEqual([403, 200]);
+});
