@@ -100,13 +100,20 @@ export async function inviteGuest(
   return { Secret, EndsAt: goTimeFromUnixMs(untilMs), FormerSites };
 }
 
+/** A removal ignores the letter case, so two guests whose names differ only in that would be removed together. */
 function refuseSecondHolder({ store, clock }: WriteDeps, caller: string): void {
-  const sessions = listSessions(store.view());
-  if (!sessions.some((one) => callerNameOf(one.Person) === caller && !isExpired(one, clock)))
-    return;
-  const remove = inSentence(mobius('people remove', {}, caller));
+  const isAlike = (other: string): boolean => other.toLowerCase() === caller.toLowerCase();
+  const loggedIn = listSessions(store.view())
+    .flatMap((one) => (isExpired(one, clock) ? [] : callerNameOf(one.Person)))
+    .find(isAlike);
+  const invited = listInvitations(store.view(), clock.now())
+    .map(({ name }) => GUEST + name)
+    .find((other) => other !== caller && isAlike(other));
+  const holder = loggedIn ?? invited;
+  if (holder === undefined) return;
+  const remove = inSentence(mobius('people remove', {}, holder));
   throw new RpcError(
-    `Bad request: ${caller} is logged in, and two guests of one name would have each other's rights. Choose another name, or first run ${remove}`,
+    `Bad request: ${holder} is ${loggedIn ? 'logged in' : 'invited'}, and two guests of one name would have each other's rights. Choose another name, or first run ${remove}`,
   );
 }
 

@@ -106,3 +106,16 @@ test('a removal also ends the logins of that name that are in no group', LONG, a
   for (const token of tokens) statuses.push((await scene.hub.ask(token, 'GET', SELF)).status);
   expect(statuses).toEqual([403, 200]);
 });
+
+test('no guest gets a name that a removal would take for that of another', LONG, async () => {
+  const people = await PeopleScene.start(1);
+  const { fleet, scene } = people;
+  await people.guest('-for=2h -group=it bob');
+  await fleet.succeed('people invite -for=2h -group=it eve');
+  for (const name of ['Bob', 'Eve']) {
+    expect(await scene.run(scene.hub, `people invite -for=2h -group=it ${name}`)).toEqual({
+      exit: 1,
+      text: expect.stringContaining(`guest:${name.toLowerCase()} is`),
+    });
+  }
+});
