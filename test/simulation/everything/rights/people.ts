@@ -84,22 +84,38 @@ export const grantGuest: Grant = async (scene) => {
 
 /**
  * Invites a guest, and returns a function that logs the guest in. A backup from before that login has the
- * unused invitation, and its restore must not make that usable again.
+ * unused invitation, and its restore must not make that usable again. The function also deletes the token of
+ * an operator who has kept an unused line.
  */
 export async function inviteLateGuest(scene: Scene): Promise<() => Promise<void>> {
   const hub = homeOf(scene);
   const number = scene.number();
   const [own, other] = [addLaptop(scene, hub, number), addLaptop(scene, hub, scene.number())];
   const login = await inviteGuest(scene, hub, `late${number}`, [LONG, '-group=visitors']);
+  const leaver = await inviteAsLeaver(scene, hub, `spare${number}`);
   return async () => {
     await runOnLaptop(scene, own, login);
+    await leaver.leave();
     scene.claims.set(`invitation ${number}`, {
-      text: `the line of late${number} works once`,
+      text: `the line of late${number} works once, and that of spare${number} never`,
       doubt: async () => {
+        if ((await other.host.run(leaver.login)).exit === 0)
+          throw new Violation(`The invitation of spare${number} has outlived its maker.`);
         if ((await other.host.run(login)).exit !== 0) return undefined;
         throw new Violation(`The used invitation of late${number} has worked again.`);
       },
     });
+  };
+}
+
+async function inviteAsLeaver(scene: Scene, hub: Datacenter, name: string) {
+  const body = JSON.stringify({ Local: true, Policies: [{ Name: 'global-management' }] });
+  const made = await answerOf(scene, hub, { method: 'PUT', path: '/v1/acl/token', body });
+  const { AccessorID, SecretID } = JSON.parse(made.text);
+  const flags = [LONG, '-group=visitors', `-token=${SecretID}`];
+  return {
+    login: await inviteGuest(scene, hub, name, flags),
+    leave: () => answerOf(scene, hub, { method: 'DELETE', path: `/v1/acl/token/${AccessorID}` }),
   };
 }
 
