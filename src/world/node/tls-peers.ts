@@ -7,6 +7,7 @@ import type {
   TLSSocket,
 } from 'node:tls';
 import { splitCertificates } from '../../base/text/pem-certificates.ts';
+import { listAltNames } from '../certificate-summary.ts';
 import type { CertificateSummary, PeerCertificate } from '../world.ts';
 
 /** Limit of certificates from a leaf to its root; no chain that verifies is longer. */
@@ -37,7 +38,7 @@ export function readPeer(
   const certificate = {
     ...summaryOf(leaf),
     commonName: commonNameOf(leaf),
-    uris: namesOf(leaf, 'URI:'),
+    uris: listAltNames(leaf.subjectaltname, 'URI:'),
     serialNumber: leaf.serialNumber,
     fingerprint,
     der: leaf.raw,
@@ -64,7 +65,7 @@ export function nextExpiryOf(pems: readonly string[]): number {
 
 export function summaryOf(certificate: NodeCertificate): CertificateSummary {
   return {
-    dnsNames: namesOf(certificate, 'DNS:'),
+    dnsNames: listAltNames(certificate.subjectaltname, 'DNS:'),
     issuer: String(certificate.issuer?.CN ?? ''),
     validFromMs: Date.parse(certificate.valid_from),
     validToMs: Date.parse(certificate.valid_to),
@@ -79,12 +80,6 @@ export function commonNameOf(certificate: NodeCertificate | null): string {
 
 export function hexOf({ fingerprint256 }: { readonly fingerprint256: string }): string {
   return fingerprint256.replaceAll(':', '').toLowerCase();
-}
-
-function namesOf(certificate: NodeCertificate, kind: 'DNS:' | 'URI:'): readonly string[] {
-  // Node escapes commas within a name, so no name can pass for several.
-  const names = certificate.subjectaltname?.split(', ') ?? [];
-  return names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));
 }
 
 /**

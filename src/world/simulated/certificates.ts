@@ -4,7 +4,7 @@
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { summaryOf } from '../certificate-summary.ts';
+import { listAltNames, summaryOf } from '../certificate-summary.ts';
 import type { TlsIdentity } from '../world.ts';
 import { hash32 } from './random.ts';
 
@@ -53,14 +53,13 @@ const x509s = new WeakMap<Certificate, X509Certificate>();
 
 function readX509(text: string): Certificate {
   const x509 = new X509Certificate(text);
-  const names = x509.subjectAltName?.split(', ') ?? [];
   const signers = new Map<Certificate, boolean>();
   /** Each handshake asks for the same key, and parsing it costs more than all the rest. */
   let ownKey: string | undefined;
   const certificate: Certificate = {
     commonName: /^CN=(.*)$/m.exec(x509.subject)?.[1] ?? '',
     ...summaryOf(x509),
-    uris: names.filter((name) => name.startsWith('URI:')).map((name) => name.slice(4)),
+    uris: listAltNames(x509.subjectAltName, 'URI:'),
     fingerprint: x509.fingerprint256.replaceAll(':', '').toLowerCase(),
     der: x509.raw,
     serialNumber: x509.serialNumber,

@@ -122,3 +122,14 @@ test('commands take the spellings of people, and answer truly', LONG, async () =
   expect.soft(await run('people remove guest:bob@hub')).toMatchObject({ exit: 0 });
   expect.soft(await succeed('people')).not.toContain('bob');
 });
+
+test('a name with an apostrophe can call', LONG, async () => {
+  const { scene, clinic, logIn } = await start();
+  await scene.serve(scene.hub, 8080);
+  await scene.serve(clinic, 443);
+  const laptop = await logIn("-for=2h -allow=wiki,xray.clinic o'brien@example.com");
+  await laptop.reach('wiki 18080');
+  await scene.reaches(laptop, 18_080, scene.hub);
+  await laptop.reach('xray.clinic 18443');
+  await scene.reaches(laptop, 18_443, clinic);
+});

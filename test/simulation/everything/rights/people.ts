@@ -72,7 +72,8 @@ async function logIn(scene: Scene, route: Route, login: readonly string[]): Prom
 
 function addGuests(scene: Scene): Promise<readonly [Route, Route]> {
   const hub = scene.pick(scene.members.filter(({ kind }) => kind === 'hub')) as Datacenter;
-  return addPeople(scene, hub, (number) => `guest:bob${number}`);
+  // A certificate has the apostrophe unescaped, and Node then quotes its URI.
+  return addPeople(scene, hub, (number) => `guest:o'brien${number}`);
 }
 
 export const grantGuest: Grant = async (scene) => {
