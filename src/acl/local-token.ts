@@ -2,6 +2,7 @@
 
 import type { StoreSource } from '../state/store/store.ts';
 import { aclTokensTable } from '../state/store/tables.ts';
+import { PERMISSION_DENIED } from './errors.ts';
 
 /** The fields of a request that may contain a token. */
 interface Asking {
@@ -12,23 +13,31 @@ interface Asking {
 /**
  * Prepares requests for other datacenters: a caller with a local token is anonymous there. `elsewhere`
  * returns the token that stands for a diagnosis token there, and `undefined` for any other secret.
+ *
+ * The result throws a refusal for the local session of a person. That may have come from the internet,
+ * and the rights of the anonymous token are meant for those who reach an agent.
  */
 export function tokenStripper(
   store: StoreSource,
   elsewhere: (secret: string) => string | undefined = () => undefined,
 ): <Request>(request: Request) => Request {
-  const isLocal = (secret: unknown): boolean =>
-    typeof secret === 'string' &&
-    secret !== '' &&
-    store.view().first(aclTokensTable, secret)?.Local === true;
+  const findLocal = (secret: unknown) => {
+    if (typeof secret !== 'string' || secret === '') return undefined;
+    const token = store.view().first(aclTokensTable, secret);
+    return token?.Local ? token : undefined;
+  };
   return (request) => {
     const { Token, TokenID } = (request ?? {}) as Asking;
     const other = typeof Token === 'string' ? elsewhere(Token) : undefined;
     if (other !== undefined)
-      return { ...request, Token: other, ...(isLocal(TokenID) && { TokenID: '' }) };
-    const asks = isLocal(Token);
+      return { ...request, Token: other, ...(findLocal(TokenID) && { TokenID: '' }) };
+    const asks = findLocal(Token);
+    if (asks?.Person)
+      throw new Error(
+        `${PERMISSION_DENIED}: this session is valid only in ${asks.Person.Datacenter}`,
+      );
     // The request may also be about a token.
-    const isAskedFor = isLocal(TokenID);
+    const isAskedFor = findLocal(TokenID);
     if (!asks && !isAskedFor) return request;
     return { ...request, ...(asks && { Token: '' }), ...(isAskedFor && { TokenID: '' }) };
   };

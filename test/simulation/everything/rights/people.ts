@@ -80,6 +80,7 @@ export const grantGuest: Grant = async (scene) => {
   const [route, neighbour] = await addGuests(scene);
   for (const one of [route, neighbour]) await logIn(scene, one, await invite(scene, one, LONG));
   claimNothingElse(scene, neighbour);
+  claimOnlyAtHub(scene, neighbour);
   return scene.random.chance(0.5) ? byRemoval(scene, route) : byLogout(scene, route);
 };
 
@@ -197,6 +198,22 @@ function claimNothingElse(scene: Scene, { from, to, service, caller }: Route): v
       const { stdout } = await from.host.run(['reach', '-stdio', targetOf(other)]);
       if (stdout === '') return undefined;
       throw new Violation(`${caller} has called ${other.service}, which no intention allows.`);
+    },
+  });
+}
+
+const isFederated = ({ kind }: Datacenter): boolean => kind === 'hub' || kind === 'spoke';
+
+/** Elsewhere a guest must be refused, and not be served as the anonymous token, whatever that may do. */
+function claimOnlyAtHub(scene: Scene, { from, caller }: Route): void {
+  scene.claims.set(`places of ${caller}`, {
+    text: `${caller} reads no other place`,
+    doubt: async () => {
+      const other = scene.members.find((one) => one !== from.datacenter && isFederated(one));
+      if (other === undefined) return undefined;
+      const { exit } = await from.host.run(['catalog', 'services', `-datacenter=${other.name}`]);
+      if (exit !== 0) return undefined;
+      throw new Violation(`${other.name} has answered a read of ${caller}.`);
     },
   });
 }
