@@ -202,3 +202,17 @@ test('idle and busy callers without a session keep nobody out', LONG, async () =
   expect(answered.length).toBeLessThanOrEqual(WITHOUT_SESSION.requests);
   expect(client.usable).toBe(false);
 });
+
+test('the connection of a session lasts as long as that, and no longer', LONG, async () => {
+  const { scene, laptop, session, dialer } = await start();
+  const { simulation } = scene;
+  const stream = await simulation.settle(dialer.open(PEOPLE_ALPN));
+  const client = await simulation.settle(laptop.host.world.network.http2Client(stream));
+  const read = { ':method': 'GET', ':path': '/v1/status/leader', 'x-consul-token': session.token };
+  await simulation.settle(client.request(read, new Uint8Array()));
+  await simulation.run(5 * MINUTE_MS);
+  expect(client.usable).toBe(true);
+  await scene.run(scene.hub, 'people remove bob');
+  await simulation.run(WITHOUT_SESSION.lifeMs);
+  expect(client.usable).toBe(false);
+});

@@ -49,10 +49,14 @@ export type Admission =
       readonly isAboutSession: boolean;
     };
 
+interface Server {
+  isUnfit(): Promise<boolean>;
+}
+
 /** Never rejects. */
 export async function admitRequest(
   acls: HttpAcls | undefined,
-  server: { isUnfit(): Promise<boolean> },
+  server: Server,
   { method, target, headers, contentLength }: RawRequest,
 ): Promise<Admission> {
   if (acls === undefined) return refuse(403, 'People can log in only where ACLs are enabled.');
@@ -65,13 +69,27 @@ export async function admitRequest(
   }
   if (!target.startsWith('/v1/')) return refuse(404, 'This port serves only the API.');
   if (mayNameToken(target)) return refuse(400, 'This port takes a token only in X-Consul-Token.');
+  const found = await findSession(acls, server, token);
+  return 'refusal' in found ? found : { ...found, token, isAboutSession: SESSION_ROUTES.has(key) };
+}
+
+/** False also if this server cannot tell. Never rejects. */
+export async function hasSessionEnded(acls: HttpAcls, server: Server, token: string) {
+  return (await findSession(acls, server, token)) === NO_SESSION;
+}
+
+async function findSession(
+  acls: HttpAcls,
+  server: Server,
+  token: string,
+): Promise<{ readonly refusal: HttpAnswer } | { readonly session: string }> {
   try {
     await acls.resolve(token);
     const found = await acls.tokenOf?.(token);
     // The leader has confirmed a token that this server has not stored yet.
     if (!found) return refuse(503, UNKNOWN_SESSION);
     if (!found.Person) return NO_SESSION;
-    return { token, session: found.AccessorID, isAboutSession: SESSION_ROUTES.has(key) };
+    return { session: found.AccessorID };
   } catch (error) {
     const text = textOf(error);
     // A laptop takes a refusal as final, and this server may have missed the login, or have a wrong clock.
@@ -88,6 +106,6 @@ function mayNameToken(target: string): boolean {
   return hasTooManyParameters(search) || parseQuery(search)?.has('token') !== false;
 }
 
-function refuse(status: number, text: string): Admission {
+function refuse(status: number, text: string): { readonly refusal: HttpAnswer } {
   return { refusal: textAnswer(status, text) };
 }

@@ -27,7 +27,7 @@ import type { ListenOptions } from '../listen.ts';
 import { emptyAnswer } from '../message.ts';
 import type { RequestMemory } from '../request-memory.ts';
 import { type RawRequest, serveRequest } from '../serve.ts';
-import { admitRequest } from './admission.ts';
+import { admitRequest, hasSessionEnded } from './admission.ts';
 import { ExchangeStream } from './stream.ts';
 
 const HANDSHAKE_MS = 5 * SECOND_MS;
@@ -66,6 +66,8 @@ interface Connection {
   readonly over: WaitController;
   /** The accessor ID of the session that it has shown first; '' if none. */
   session: string;
+  /** The token of the session that it has shown last. */
+  token: string;
   /** How many of its requests have shown no session. */
   unproven: number;
   /** Checks one token after the other, so that a burst cannot pass that count. */
@@ -114,6 +116,7 @@ export class PeoplePort {
       isLastResort,
       over: new WaitController(),
       session: '',
+      token: '',
       unproven: 0,
       checks: new WorkQueue(),
     };
@@ -122,11 +125,13 @@ export class PeoplePort {
     const end = () => over.abort();
     // A laptop that has found no better server stays for a while, and then looks again.
     let stopWatching = isLastResort ? undefined : fitness.endWhenOutdated(end);
-    const late = (): void => {
+    const review = (): void => {
       stopWatching ??= fitness.endWhenOutdated(end);
-      if (connection.session === '') end();
+      timer = scheduleReview();
+      void this.#endUnlessInSession(connection);
     };
-    const timer = clock.setTimeout(late, WITHOUT_SESSION.lifeMs);
+    const scheduleReview = () => clock.setTimeout(review, WITHOUT_SESSION.lifeMs);
+    let timer = scheduleReview();
     this.#all.add(connection);
     try {
       if (isLastResort) await fitness.yieldToOthers();
@@ -142,6 +147,13 @@ export class PeoplePort {
       this.#withoutSession.remove(sender, connection);
       this.#ofSessions.remove(connection.session, connection);
     }
+  }
+
+  /** Otherwise a removed person would keep places, blocking queries and watches. */
+  async #endUnlessInSession({ token, over }: Connection): Promise<void> {
+    const acls = this.#api?.context.acls;
+    if (token === '' || (acls && (await hasSessionEnded(acls, this.#deps.fitness, token))))
+      over.abort();
   }
 
   async #secure(plain: ByteStream): Promise<ByteStream> {
@@ -196,8 +208,12 @@ export class PeoplePort {
     // The laptop repeats the request on a new connection, which a better server may get.
     if ('refusal' in admission && !connection.isLastResort && (await fitness.isUnfit()))
       over.abort();
-    if ('refusal' in admission || admission.session === '') connection.unproven += 1;
-    else if (connection.session === '' && !over.signal.aborted) {
+    if ('refusal' in admission || admission.session === '') {
+      connection.unproven += 1;
+      return admission;
+    }
+    connection.token = admission.token;
+    if (connection.session === '' && !over.signal.aborted) {
       connection.session = admission.session;
       this.#withoutSession.remove(senderOf(connection.address), connection);
       for (const oldest of this.#ofSessions.add(admission.session, connection)) oldest.over.abort();
