@@ -11,7 +11,7 @@ import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { nodeSessions, sessionById, sessions } from '../../state/store/index.ts';
 import { applyFor } from '../history/authors.ts';
 import type { RaftApply, WriteDeps } from './deps.ts';
-import { answerRead } from './read.ts';
+import { answerRead, readable } from './read.ts';
 
 const TTL_MIN_MS = 10_000;
 const TTL_MAX_NS = 24 * 3600e9;
@@ -110,6 +110,12 @@ async function destroy(
   const { ID } = request.Session;
   if (ID === '') throw new RpcError('Must provide ID');
   validSessionId(ID);
+  // Any caller may destroy a session that does not exist, so that must cost no write.
+  const isMissing = (): boolean => sessionById(deps.store.view(), ID).result === null;
+  if (isMissing()) {
+    await readable(deps, { AllowStale: false, RequireConsistent: true });
+    if (isMissing()) return '';
+  }
   await raftApply(COMMAND_TYPES.Session, SessionRequest, request);
   deps.sessionTimers.clear(ID);
   return '';

@@ -216,3 +216,14 @@ test('the connection of a session lasts as long as that, and no longer', LONG, a
   await simulation.run(WITHOUT_SESSION.lifeMs);
   expect(client.usable).toBe(false);
 });
+
+test('a session without rights causes no write', LONG, async () => {
+  const { scene, session, statusOf } = await start();
+  const readIndex = async () =>
+    Number((await scene.json(scene.hub, 'GET', '/v1/agent/self')).Stats.raft.last_log_index);
+  const [before, count] = [await readIndex(), 50];
+  const unknown = '/v1/session/destroy/00000000-0000-0000-0000-000000000001';
+  for (let at = 0; at < count; at++)
+    expect(await statusOf(session.token, 'PUT', unknown)).toBe(200);
+  expect((await readIndex()) - before).toBeLessThan(count / 2);
+});
