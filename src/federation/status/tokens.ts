@@ -4,6 +4,7 @@ import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { CoordinateUpdateRequest } from '../../model/catalog/coordinate.ts';
 import type { MembersView } from '../../model/cluster/member.ts';
+import { addressesOf } from '../../rpc/caller-path.ts';
 import type { ServedMethod } from '../../rpc/method.ts';
 import { COORDINATE_UPDATE } from '../../rpc/methods/coordinate.ts';
 import { fittingRemedy, type Setup } from '../diagnosis/start-remedies.ts';
@@ -45,6 +46,8 @@ export class RefusedAgents {
     return {
       ...served,
       handle: async (request, origin) => {
+        // A client of the HTTP API names any node, and its token is not that of the agent.
+        if (addressesOf(origin).From !== '') return served.handle(request, origin);
         const { Node, Token } = request as CoordinateUpdateRequest;
         try {
           const reply = await served.handle(request, origin);

@@ -227,3 +227,14 @@ test('a session without rights causes no write', LONG, async () => {
     expect(await statusOf(session.token, 'PUT', unknown)).toBe(200);
   expect((await readIndex()) - before).toBeLessThan(count / 2);
 });
+
+test('a refused request that names an agent does not blame its token', LONG, async () => {
+  const { scene, session, statusOf } = await start();
+  const body = JSON.stringify({ Node: scene.hub.name });
+  expect(await statusOf(session.token, 'PUT', '/v1/coordinate/update', body)).toBe(403);
+  for (let seconds = 0; seconds < 15; seconds++) {
+    const { Warnings } = await scene.json(scene.hub, 'GET', '/v1/federation/status');
+    expect(JSON.stringify(Warnings)).not.toContain('token.agent');
+    await scene.simulation.run(SECOND_MS);
+  }
+});
