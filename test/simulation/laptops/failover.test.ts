@@ -4,7 +4,11 @@
  */
 
 import { expect, test } from 'vitest';
+import { WAITING_MAX } from '../../../src/api/http/people-port/port.ts';
+import { splitHostPort } from '../../../src/base/text/host-port.ts';
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
+import { OF_ONE_SENDER } from '../../../src/federation/gateway/people.ts';
+import { PEOPLE_ALPN } from '../../../src/federation/laptops/protocol.ts';
 import { withEmptyStream } from '../../support/agents/stdio.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -122,4 +126,33 @@ test.each(seeds([], [1]))('seed %i: a clock jumps while a voter is off', LONG, a
   expect(await bob.run('reach -stdio wiki', withEmptyStream)).toEqual({ exit: 0, text: 'app-1\n' });
   expect(invited).toEqual({ exit: 1, text: expect.stringContaining("the leader's clock") });
   expect((await new SimulatedLaptop(scene, 2).run(`login ${unused}`)).exit).toBe(1);
+});
+
+test('a server without a leader lets only a limited number of connections wait', LONG, async () => {
+  const { scene } = await startHub(1);
+  const { Addresses } = await scene.json(scene.hub, 'GET', '/v1/internal/people/hub');
+  const timeoutMs = 5 * SECOND_MS;
+  // With the name of all servers, the gateway would go on to the others.
+  const hello = { servername: 'hub-1.server.hub.consul', alpn: [PEOPLE_ALPN] };
+  const tls = { caPem: [], verify: 'none', minVersion: 'TLSv1.3' } as const;
+  scene.simulation.network.partition('hub-1', ['hub-2', 'hub-3', 'app-1']);
+  await scene.simulation.run(RECOVERY_MS);
+  let waiting = 0;
+  const settled = (): void => {
+    waiting -= 1;
+  };
+  for (const sender of [1, 2, 3, 4, 5, 6]) {
+    const { network } = new SimulatedLaptop(scene, sender).host.world;
+    for (let count = 0; count < OF_ONE_SENDER.burst; count += 1) {
+      waiting += 1;
+      network
+        .connectTcp({ ...splitHostPort(Addresses[0]), timeoutMs })
+        .then((plain) =>
+          network.tlsClient(plain, { ...hello, ...tls, handshakeTimeoutMs: timeoutMs }),
+        )
+        .then(settled, settled);
+    }
+  }
+  await scene.simulation.run(2 * SECOND_MS);
+  expect(waiting).toBe(WAITING_MAX);
 });

@@ -31,13 +31,17 @@ import { admitRequest, hasSessionEnded } from './admission.ts';
 import { ExchangeStream } from './stream.ts';
 
 const HANDSHAKE_MS = 5 * SECOND_MS;
-const HANDSHAKES: IntakeRules = { eachTurn: 1, waitingMax: 1_024, waitMsMax: 4 * SECOND_MS };
+/** The connections that wait for their handshake's turn, and those that an unfit server delays before that. */
+export const WAITING_MAX = 1_024;
+const HANDSHAKES: IntakeRules = { eachTurn: 1, waitingMax: WAITING_MAX, waitMsMax: 4 * SECOND_MS };
 /** The connections that have shown no session. A new one takes the place of the oldest. */
 export const WITHOUT_SESSION_MAX = 512;
 /** The connections of all sessions. Above that, the session with the most loses its oldest. */
 const OF_SESSIONS_MAX = 8_192;
 /** The open requests of one connection. */
 const STREAMS_MAX = 64;
+
+const TOO_MANY = 'more laptops connect than this server takes in time';
 
 /** The settings of the agent's own listeners, which hold here too. */
 export type ServedApi = Omit<ListenOptions<HttpContext>, 'at' | 'tls'> & {
@@ -77,6 +81,7 @@ interface Connection {
 export class PeoplePort {
   readonly #deps: PeoplePortDeps;
   readonly #handshakes: Intake;
+  readonly #yielding = new FairShare<ByteStream>(WAITING_MAX);
   readonly #withoutSession = new FairShare<Connection>(WITHOUT_SESSION_MAX);
   readonly #ofSessions = new FairShare<Connection>(OF_SESSIONS_MAX);
   readonly #all = new Set<Connection>();
@@ -134,7 +139,7 @@ export class PeoplePort {
     let timer = scheduleReview();
     this.#all.add(connection);
     try {
-      if (isLastResort) await fitness.yieldToOthers();
+      if (isLastResort) await this.#yieldToOthers(sender, plain);
       const stream = await this.#secure(plain);
       for (const oldest of this.#withoutSession.add(sender, connection)) oldest.over.abort();
       const accepted = (exchange: Http2Exchange) => this.#accept(connection, exchange);
@@ -156,14 +161,18 @@ export class PeoplePort {
       over.abort();
   }
 
+  async #yieldToOthers(sender: string, plain: ByteStream): Promise<void> {
+    for (const oldest of this.#yielding.add(sender, plain)) oldest.destroy();
+    await this.#deps.fitness.yieldToOthers();
+    if (!this.#yielding.remove(sender, plain)) throw new Error(TOO_MANY);
+  }
+
   async #secure(plain: ByteStream): Promise<ByteStream> {
     const isAdmitted = await this.#handshakes.enter();
     const options = this.#api && this.#deps.tls.incomingInsecure(HANDSHAKE_MS);
     if (!isAdmitted || options === undefined) {
       plain.destroy();
-      throw new Error(
-        isAdmitted ? 'the API is not open' : 'more laptops connect than this server takes in time',
-      );
+      throw new Error(isAdmitted ? 'the API is not open' : TOO_MANY);
     }
     const own = { alpn: [PEOPLE_ALPN], minVersion: 'TLSv1.3', sessions: 'none' } as const;
     return this.#deps.world.network.tlsServer(plain, { ...options, ...own });
