@@ -1,15 +1,13 @@
 /**
  * Chooses the roots with which a sidecar verifies one caller. A TLS server sends the names of all its
  * trusted roots in each handshake. For a service of many sites that would cost kilobytes on a metered
- * line, tell each site of the others, and beyond 64 KiB make every handshake fail.
+ * line, tell each site of the others, and beyond 64 KiB make every handshake fail. A peer chooses those
+ * names itself, so its roots take part only in its own handshakes.
  */
 
 import { readIdentity } from '../../model/ca/identity.ts';
 import { exportedName, type PeerRoots } from '../../model/peering/peering.ts';
 import type { ProxyIdentity } from './agent-client.ts';
-
-/** A caller that names no peer is checked against the roots of all, if there are at most this many. */
-const UNNAMED_PEERS_MAX = 16;
 
 /**
  * A peer calls a service by the name under which it is exported to that peer. The name only narrows the
@@ -23,8 +21,7 @@ export function chooseCallerRoots(
   const named = peers.filter(({ PeerName }) =>
     serverName?.includes(exportedName('', PeerName, '').toLowerCase()),
   );
-  const chosen = named.length === 0 && peers.length <= UNNAMED_PEERS_MAX ? peers : named;
-  return [...rootsPem, ...chosen.flatMap(({ RootPEMs }) => RootPEMs)];
+  return [...rootsPem, ...named.flatMap(({ RootPEMs }) => RootPEMs)];
 }
 
 /**

@@ -17,9 +17,9 @@ test.each([2, 16, 1_000])('a site hears of no root of the other %i', (sites) => 
 });
 
 test.each([null, 'db.default.hub.internal.hub.consul', exportedName('db', 'kiosk', 'hub.consul')])(
-  'the handshake for the name %s stays small however many sites there are',
+  'no root of a site can disturb the handshake for the name %s',
   (serverName) => {
-    expect(choose(2, serverName)).toEqual(['own root', 'root of shop-1', 'root of shop-2']);
+    expect(choose(2, serverName)).toEqual(['own root']);
     expect(choose(1_000, serverName)).toEqual(['own root']);
   },
 );

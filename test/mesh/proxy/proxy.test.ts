@@ -12,6 +12,7 @@ import type { ProxyIdentity } from '../../../src/mesh/proxy/agent-client.ts';
 import { ConnectProxy } from '../../../src/mesh/proxy/proxy.ts';
 import { inboundSettings } from '../../../src/mesh/proxy/settings.ts';
 import { parseUpstreamFlag } from '../../../src/mesh/proxy/upstream-flag.ts';
+import { exportedName } from '../../../src/model/peering/peering.ts';
 import { CALLS_ALPN } from '../../../src/wire/calls/messages.ts';
 import { createCa, signCertificate } from '../../../src/wire/tls/pki/certificate.ts';
 import { createKey } from '../../../src/wire/tls/pki/keys.ts';
@@ -26,11 +27,13 @@ import type { ByteStream, Network, World } from '../../../src/world/world.ts';
 
 const API = { host: '10.0.0.2', port: 21_000 };
 const [OLD, NEW] = [simulatedAuthority('old'), simulatedAuthority('new')];
-const CHAIN = {
+/** The names by which the service is called from its own mesh, and from the site `shop`. */
+const SERVER_NAMES = { mesh: 'api.mesh.consul', shop: exportedName('api', 'shop', 'mesh.consul') };
+const chainTo = (SNI: string) => ({
   StartNode: 'start',
   Nodes: { start: { Type: 'resolver', Resolver: { Target: 'api', Default: true } } },
-  Targets: { api: { ID: 'api', Service: 'api', Datacenter: 'dc1', SNI: 'api.mesh.consul' } },
-};
+  Targets: { api: { ID: 'api', Service: 'api', Datacenter: 'dc1', SNI } },
+});
 const INSTANCES = [
   {
     Node: { Node: 'api', Address: API.host, Datacenter: 'dc1' },
@@ -48,7 +51,7 @@ const echo = (stream: ByteStream): void =>
   stream.listen({ data: (chunk) => stream.write(chunk), end: () => stream.end() });
 
 /** The sidecars of `web` and `api`, on two hosts, with an agent that allows all callers but `thief`. */
-async function sidecars(authorizationMs = 0, isEarly = false) {
+async function sidecars(authorizationMs = 0, isEarly = false, serverName = SERVER_NAMES.mesh) {
   const simulation = createSimulation({ seed: 1 });
   const seen = { handshakes: 0, authorizations: 0 };
   const start = (name: string, address: string) => {
@@ -83,7 +86,7 @@ async function sidecars(authorizationMs = 0, isEarly = false) {
       agent: {
         send: () => Promise.reject(new Error('this sidecar needs no addresses')),
         lookUp: async (path) => {
-          if (path.includes('discovery-chain')) return { Chain: CHAIN };
+          if (path.includes('discovery-chain')) return { Chain: chainTo(serverName) };
           return path.includes('/health/') ? INSTANCES : {};
         },
         watch: (_path, _outages, changed) => {
@@ -199,7 +202,7 @@ function createMesh({ random, clock }: World, domain: string) {
 
 /** `api` is exported to the site `shop`, and `web` runs in `place`. */
 async function sidecarsWithSite(place: 'shop' | 'mesh') {
-  const pair = await sidecars(100);
+  const pair = await sidecars(100, false, SERVER_NAMES[place]);
   const { web, api } = pair;
   const [mesh, shop] = [createMesh(api.world, 'mesh.consul'), createMesh(api.world, 'shop.consul')];
   const peers = [{ PeerName: 'shop', TrustDomain: 'shop.consul', RootPEMs: shop.roots }];
@@ -219,7 +222,7 @@ async function flood(place: 'shop' | 'mesh', name: string, flags: readonly numbe
   const stream = await simulation.settle(
     web.network.tlsClient(plain, {
       ...{ caPem: mesh.roots, identity, verify: 'chain', alpn: [CALLS_ALPN] },
-      ...{ minVersion: 'TLSv1.2', handshakeTimeoutMs: 1_000 },
+      ...{ minVersion: 'TLSv1.2', handshakeTimeoutMs: 1_000, servername: SERVER_NAMES[place] },
     }),
   );
   stream.listen({ data: () => {} });
