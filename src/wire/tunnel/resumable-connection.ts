@@ -336,7 +336,10 @@ export class ResumableConnection implements StreamCarrier {
     }
     for (const frame of this.#kept.splice(0, dropped)) giveBack(frame);
     const [first] = this.#kept;
-    if (left < 0 || (left > 0 && first === undefined)) {
+    // Frames that still wait in the carrier count only while they are kept. One weight covers its preface and acks.
+    const isUnsent =
+      (this.#carrier?.stream.bufferedBytes ?? 0) > this.#keptWeight - left + FRAME_WEIGHT;
+    if (left < 0 || (left > 0 && first === undefined) || isUnsent) {
       this.#fail('a position that it cannot have');
       return false;
     }

@@ -212,22 +212,21 @@ test('a connection that was answered does not begin again at an end that has los
   expect(pair.acceptor).toBe(acceptor);
 });
 
-test('an acknowledgement of bytes that still wait does not hand their memory to another connection', async () => {
+test('an acknowledgement of bytes that still wait ends its connection, and no other', async () => {
   const tunnel = new Tunnel();
   const [first, second] = [await tunnel.open(), await tunnel.open()];
   // The tunnel takes 256 KiB at first, so most of the second write waits in its carrier.
   second.dialer?.write(200_000);
   first.dialer?.write(200_000);
   await tunnel.deliver('dialer', ALL);
-  const before = first.acceptor?.received ?? 0;
   const ack = encodeFrame(RESUMABLE.ack, 200_000);
   const header = encodeHeader(FRAME.data, FLAG.none, 1, ack.length);
   tunnel.receive('dialer', Buffer.concat([await tunnel.take('acceptor'), header, ack]));
   // Other connections take the buffers that the acknowledgements have released.
   for (const _ of [1, 2]) borrowCopy(Buffer.alloc(200_000, 12));
-  await tunnel.deliver('dialer', ALL);
-  expect(first.acceptor?.received).toBeGreaterThan(before);
-  expect(first.acceptor?.strangeChunks).toBe(0);
+  await tunnel.settle();
+  expect([first.dialer?.isClosed, first.acceptor?.strangeChunks]).toEqual([true, 0]);
+  expect(second.acceptor).toMatchObject({ received: 200_000, strangeChunks: 0, isClosed: false });
 });
 
 test('a long transfer copies most bytes only twice, and uses its memory again', async () => {
