@@ -80,7 +80,7 @@ export class ServiceEnd {
       const all = await resolveService(this.#network, listener);
       const address = all.find((one) => ipFamily(one) === 4) ?? all[0];
       const source = await this.#chooseSource(called, caller, address);
-      return this.#flows.connect({ address, port: listener.service.port }, source);
+      return this.#flows.connect({ address, port: listener.service.port }, source, caller.Place);
     }
     const address = namesCallers(listener) ? await this.#addresses.find(service, caller) : '';
     const far = await (listener.offers

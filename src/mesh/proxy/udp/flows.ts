@@ -14,11 +14,15 @@ const RETRY_MS = SECOND_MS;
 const SERVICE_IDLE_MS = FLOW_LIMITS.idleMs + 15 * SECOND_MS;
 const TOO_MANY = `${FLOW_LIMITS.flowsMax} flows of UDP`;
 
+interface Slot {
+  flow?: Flow;
+}
+
 export class UdpFlows {
   readonly #network: Pick<Network, 'bindUdp'>;
   readonly #room: FlowRoom;
-  readonly #toService = new Set<Flow>();
-  #opening = 0;
+  /** The flows to the service, by the place of their caller. One whose socket is being bound has no `flow` yet. */
+  readonly #toService = new Map<string, Set<Slot>>();
 
   constructor(network: Pick<Network, 'bindUdp'>, clock: Clock, dropped: FlowRoom['dropped']) {
     this.#network = network;
@@ -64,40 +68,54 @@ export class UdpFlows {
   }
 
   /** Like `connectTcp`. Only answers from that address and port return to the caller. */
-  async connect(peer: Endpoint, source: string | undefined): Promise<ByteStream> {
-    const isFull = (): boolean => this.#toService.size + this.#opening >= FLOW_LIMITS.flowsMax;
-    if (isFull()) endQuietest(this.#toService);
-    if (isFull()) throw new Error(`${LIMIT_MARK}${TOO_MANY}`);
-    let flow: Flow | undefined;
+  async connect(peer: Endpoint, source: string | undefined, place: string): Promise<ByteStream> {
+    if (!this.#makeRoomFor(place)) throw new Error(`${LIMIT_MARK}${TOO_MANY}`);
+    const slot: Slot = {};
+    const slots = this.#toService.get(place) ?? new Set();
+    this.#toService.set(place, slots.add(slot));
+    const release = (): void => {
+      slots.delete(slot);
+      if (slots.size === 0) this.#toService.delete(place);
+    };
     const address = source ?? (familyOf(peer.address) === familyOf('::') ? '::' : '0.0.0.0');
-    this.#opening += 1;
     const binding = this.#network.bindUdp(
       { address, port: 0 },
       // A closed port is not reported to the caller, and must not end a flow whose service is restarting.
-      { peer, received: (datagram) => flow?.receive(datagram), failed: () => {} },
+      { peer, received: (datagram) => slot.flow?.receive(datagram), failed: () => {} },
     );
-    const socket = await binding.finally(() => {
-      this.#opening -= 1;
-    });
-    const made: Flow = new Flow(this.#room, {
+    binding.catch(release);
+    const socket = await binding;
+    slot.flow = new Flow(this.#room, {
       local: socket.endpoint,
       remote: peer,
       idleMs: SERVICE_IDLE_MS,
       send: (datagram) => socket.send(datagram, peer),
       ended: () => {
-        this.#toService.delete(made);
+        release();
         void socket.close();
       },
     });
-    flow = made;
-    this.#toService.add(made);
-    return made.stream;
+    return slot.flow.stream;
+  }
+
+  /** No place loses a flow to one that has more, and the one with the most gives up even a flow in use. */
+  #makeRoomFor(place: string): boolean {
+    const all = [...this.#toService.values()];
+    const hasRoom = (): boolean =>
+      all.reduce((sum, { size }) => sum + size, 0) < FLOW_LIMITS.flowsMax;
+    if (hasRoom()) return true;
+    const ownSize = this.#toService.get(place)?.size ?? 0;
+    const flowsIn = (slots: ReadonlySet<Slot>) => [...slots].flatMap(({ flow }) => flow ?? []);
+    endQuietest(all.filter(({ size }) => size >= ownSize).flatMap(flowsIn));
+    const largest = all.reduce((most, one) => (one.size > most.size ? one : most));
+    if (!hasRoom() && largest.size > ownSize + 1) endQuietest(flowsIn(largest), -1);
+    return hasRoom();
   }
 }
 
 /** A resolver takes a new port for each question, so most flows are over long before they count as idle. */
-function endQuietest(flows: Iterable<Flow>): void {
+function endQuietest(flows: Iterable<Flow>, inUseMs = IN_USE_MS): void {
   let quietest: Flow | undefined;
-  for (const flow of flows) if (flow.quietMs > (quietest?.quietMs ?? IN_USE_MS)) quietest = flow;
+  for (const flow of flows) if (flow.quietMs > (quietest?.quietMs ?? inUseMs)) quietest = flow;
   quietest?.finish();
 }

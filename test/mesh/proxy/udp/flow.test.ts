@@ -110,3 +110,18 @@ test('at the limit of flows, a new one replaces one that is quiet, and none that
   await simulation.run(10);
   expect(streams).toHaveLength(FLOW_LIMITS.flowsMax + 1);
 });
+
+test('a place that keeps all flows to a service in use gives way to another, down to an equal part', async () => {
+  const { simulation, world, room } = createFlow();
+  const flows = new UdpFlows(world.network, world.clock, room.dropped);
+  const countOpened = async (place: string, count: number): Promise<number> => {
+    const opening = Array.from({ length: count }, () => flows.connect(HERE, undefined, place));
+    const all = await simulation.settle(Promise.allSettled(opening));
+    return all.filter(({ status }) => status === 'fulfilled').length;
+  };
+  const { flowsMax } = FLOW_LIMITS;
+  expect(await countOpened('peer:kiosk', flowsMax + 1)).toBe(flowsMax);
+  expect(await countOpened('peer:plant', 1)).toBe(1);
+  expect(await countOpened('peer:kiosk', 1)).toBe(0);
+  expect(await countOpened('peer:plant', flowsMax)).toBe(flowsMax / 2 - 1);
+});
