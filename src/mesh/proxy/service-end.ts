@@ -90,7 +90,7 @@ export class ServiceEnd {
       // A unix socket has no address, and the two in a header must be of one family.
       const isIpv4 = ipFamily(far.remote.address) === 4;
       const to = isIpv4 ? far.remote : { address: '127.0.0.1', port: listener.service.port };
-      far.write(writeProxyHeader({ address, port: far.local.port }, to, writeCaller(caller)));
+      far.write(writeProxyHeader({ address, port: far.local.port }, to, writeForHeader(caller)));
     }
     return far;
   }
@@ -139,6 +139,11 @@ export class ServiceEnd {
       return this.#network.connectTcp(to);
     });
   }
+}
+
+/** A site invents its names. None may move its place from the end, nor end the text early for a reader in C. */
+function writeForHeader(caller: CallerId): string {
+  return writeCaller({ ...caller, Name: caller.Name.replace(/[\p{Cc}/]/gu, encodeURIComponent) });
 }
 
 function namesCallers({ from, proxyProtocol, serviceSocket }: InboundSettings): boolean {
