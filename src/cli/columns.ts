@@ -1,5 +1,8 @@
 import { printable } from '../base/text/printable.ts';
 
+/** A longer cell shifts only the rest of its own row. Otherwise one word of a site would fill every row. */
+const WIDTH_MAX = 512;
+
 /** Text tables as Consul's tools print them: two spaces between columns, no trailing spaces. */
 export function columns(
   table: readonly (readonly string[])[],
@@ -10,7 +13,7 @@ export function columns(
   const widths: number[] = [];
   for (const row of rows) {
     row.forEach((cell, column) => {
-      widths[column] = Math.max(widths[column] ?? 0, cell.length);
+      if (cell.length <= WIDTH_MAX) widths[column] = Math.max(widths[column] ?? 0, cell.length);
     });
   }
   return rows
