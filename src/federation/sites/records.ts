@@ -37,6 +37,28 @@ export function isLinked(peering: Peering | undefined): boolean {
   return peering?.Meta?.[LINKED_META] !== undefined;
 }
 
+/** The key in `Meta` of the peering with a site of another hub that has the trust domain which this hub has named. */
+export const CONFIRMED_DOMAIN_META = 'mobius-site-domain';
+
+/** The trust domain that a peer has here; '' until its roots have arrived. */
+export function readPeerDomain(reader: StoreReader, name: string): string {
+  return trustBundles(reader).result.find(({ PeerName }) => PeerName === name)?.TrustDomain ?? '';
+}
+
+/**
+ * The trust domain that its hub has confirmed for a site; '' if it knows none yet, and `undefined` if no hub
+ * stands between the two. Only the hub knows all its sites, and so whether a domain is that of another.
+ */
+export function findConfirmedDomain(
+  reader: StoreReader,
+  { Name, Meta }: Pick<Peering, 'Name' | 'Meta'>,
+): string | undefined {
+  if (Meta?.[LINKED_META] === undefined) return undefined;
+  return (
+    Meta[CONFIRMED_DOMAIN_META] ?? hubIn(reader)?.partners.find(({ name }) => name === Name)?.domain
+  );
+}
+
 /** Tells a site from an earlier one of the same name. */
 export function markOf(key: string): string {
   return digestOf(key).slice(0, 16);

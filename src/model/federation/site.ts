@@ -115,8 +115,11 @@ export const HubNews = struct(
   {
     /** The hub first, and then the datacenters that could replace it. */
     Places: list(HubPlace),
-    /** The wanted sites that want this one too. `Key` changes if one is invited again. */
-    Partners: list(struct({ Name: str, Key: str })),
+    /**
+     * The wanted sites that want this one too. `Key` changes if one is invited again. `Domain` is the trust
+     * domain under which the hub knows that site, and is only sent to a site of protocol 2.
+     */
+    Partners: list(struct({ Name: str, Key: str, Domain: str }, { omitEmpty: ['Domain'] })),
     /** These three are `TOLD_TO_PROTOCOL_1`. */
     WantsDetails: bool,
     WantsSummary: bool,

@@ -129,6 +129,8 @@ const RelayRequest = struct({
   Site: str,
   /** Tells the site from an earlier one of its name. */
   Mark: str,
+  /** The trust domain under which its hub knows the site. */
+  Domain: str,
   Session: str,
   /** `open`, `write`, `read` or `close`. */
   Step: str,

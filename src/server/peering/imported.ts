@@ -3,7 +3,7 @@
  * that it has no right to state is refused.
  */
 
-import { isOfHubsFederation } from '../../federation/sites/records.ts';
+import { findConfirmedDomain, isOfHubsFederation } from '../../federation/sites/records.ts';
 import { areMarksOfPeer } from '../../federation/withdrawals/bars.ts';
 import { isHttpLike } from '../../model/discovery-chain/protocol.ts';
 import {
@@ -168,6 +168,10 @@ export function bundleViolation(
   const isNamed = stream !== 'later' || PeerServerName.endsWith(`.peering.${domain}`);
   if (before !== undefined && before.TrustDomain !== domain && !isNamed) {
     return `its trust domain has changed to ${domain}, which takes a new token`;
+  }
+  const confirmed = findConfirmedDomain(reader, { Name, Meta }) ?? domain;
+  if (before === undefined && confirmed !== domain) {
+    return `its hub has not confirmed the trust domain ${domain}`;
   }
   const [holder] = all
     .filter(({ TrustDomain }) => TrustDomain === domain)

@@ -15,7 +15,12 @@
 
 import { toError } from '../../base/errors/text.ts';
 import { MINUTE_MS } from '../../base/time.ts';
-import { markOf, siteNamed } from '../../federation/sites/records.ts';
+import {
+  CONFIRMED_DOMAIN_META,
+  markOf,
+  readPeerDomain,
+  siteNamed,
+} from '../../federation/sites/records.ts';
 import { randomUuid } from '../../model/uuid.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { type RelayRequest, SITE_RELAY } from '../../rpc/methods/sites.ts';
@@ -41,12 +46,14 @@ export function openFarStream(
   deps: EndDeps,
   site: { readonly name: string; readonly key: string },
   datacenter: string,
-): ByteStream {
+): ByteStream | Error {
+  const Domain = readPeerDomain(deps.store.view(), site.name);
+  if (Domain === '') return new Error('the site has not told its hub its trust domain');
   const Session = randomUuid(deps.random);
   const over = new WaitController();
   const ask = (Step: string, Offset = 0, Bytes: Uint8Array = NO_BYTES) => {
     const named = { Datacenter: datacenter, Site: site.name, Mark: markOf(site.key), Session };
-    const request = { Step, Offset, Bytes, Token: deps.federationToken(), ...named };
+    const request = { Step, Offset, Bytes, Domain, Token: deps.federationToken(), ...named };
     return deps.forwarder.call(SITE_RELAY, request, Step === 'close' ? undefined : over.signal);
   };
   const fail = (error: unknown): void => stream.reset(toError(error));
@@ -178,7 +185,7 @@ export function serveFarStreams(deps: EndDeps): ServedMethod {
   const { store, datacenter, clock } = deps;
   const ends = new Map<string, FarEnd>();
   const peerings = new PeeringStreams(deps, '');
-  const open = async ({ Site: name, Mark, Session }: RelayRequest): Promise<void> => {
+  const open = async ({ Site: name, Mark, Domain, Session }: RelayRequest): Promise<void> => {
     const site = siteNamed(store.view(), name);
     if (
       site === undefined ||
@@ -189,7 +196,11 @@ export function serveFarStreams(deps: EndDeps): ServedMethod {
       throw new RpcError(`${datacenter} does not know ${name} as a site of another hub`);
     }
     if (peeringByName(store.view(), name) === undefined) {
-      await writePeering(deps, createLinkedPeering(deps.random, name, Mark));
+      const made = createLinkedPeering(deps.random, name, Mark);
+      await writePeering(deps, {
+        ...made,
+        Meta: { ...made.Meta, [CONFIRMED_DOMAIN_META]: Domain },
+      });
     }
     const end: FarEnd = new FarEnd(
       clock,

@@ -33,6 +33,7 @@ import { onlyDialsOut } from '../../federation/sites/places.ts';
 import {
   DATACENTER_MARK,
   markOf,
+  readPeerDomain,
   type Site,
   siteNamed,
   sitesIn,
@@ -337,7 +338,12 @@ function findPartners(
     const isPartner = links.get(Name)?.told
       ? arePartners(state, { name: site, wanted }, Name)
       : had.has(Key);
-    return isPartner ? [{ Name, Key }] : [];
+    if (!isPartner) return [];
+    return {
+      Name,
+      Key,
+      Domain: links.get(site)?.link?.protocol === 1 ? '' : readPeerDomain(reader, Name),
+    };
   });
 }
 
@@ -362,7 +368,7 @@ function findDatacenters(
         !areApart(shape, site, name) &&
         !areApart(shape, hub, name),
     )
-    .map((Name) => ({ Name, Key: DATACENTER_MARK }));
+    .map((Name) => ({ Name, Key: DATACENTER_MARK, Domain: '' }));
 }
 
 function listDatacenters(partners: HubNews['Partners']): readonly string[] {

@@ -146,7 +146,7 @@ export class SiteEnd implements SiteLinkServer {
     const settled = this.#settled;
     if (settled && sameValue(state, settled.state)) {
       // While the disk is full, only the write is repeated, and not the report.
-      if (settled.unstored) await this.#storeNews(settled.unstored, details.Gateways.Keys);
+      if (settled.unstored) await this.#storeNews(link, settled.unstored, details.Gateways.Keys);
       settled.unstored = undefined;
       return;
     }
@@ -165,18 +165,18 @@ export class SiteEnd implements SiteLinkServer {
     if (signal.aborted) return;
     this.#settled = { state, unstored: news };
     link.allowRest();
-    await this.#storeNews(news, details.Gateways.Keys);
+    await this.#storeNews(link, news, details.Gateways.Keys);
     if (this.#settled) this.#settled.unstored = undefined;
   }
 
-  async #storeNews(news: HubNews, admitted: readonly string[]): Promise<void> {
+  async #storeNews(link: SiteLink, news: HubNews, admitted: readonly string[]): Promise<void> {
     const { store, raftApply } = this.#deps;
     if (hubIn(store.view())?.name !== this.#hub) return;
     // This comes first, since a partner in the same news may be a new site of a removed name.
     await learnRemovedSites(this.#deps, this.#hub, news.Removed);
     const before = hubIn(store.view());
     if (before === null) return;
-    const hub = withNews(before, news);
+    const hub = withNews(before, news, link.protocol);
     if (!sameValue(hub, before)) await writeHub(raftApply, hub);
     if (news.Tunnels === null) return;
     // An address that an operator has given may be the only one through which the hub can be reached.
@@ -255,7 +255,7 @@ export function wantedSitesIn(reader: StoreReader): readonly string[] {
   return [...names].filter((name) => name !== hub && !isOtherPeer(name)).sort();
 }
 
-function withNews(hub: Hub, { Places, Partners, RestoredAtMs }: HubNews): Hub {
+function withNews(hub: Hub, { Places, Partners, RestoredAtMs }: HubNews, protocol: number): Hub {
   const places = Places.filter((one) => isAuthorityOf(one.Datacenter, one.Authority)).map(
     (one) => ({
       datacenter: one.Datacenter,
@@ -265,7 +265,9 @@ function withNews(hub: Hub, { Places, Partners, RestoredAtMs }: HubNews): Hub {
   );
   // A hub that has just started may not list its gateways yet. What worked for this link then stays.
   const hasHub = places.some(({ datacenter }) => datacenter === hub.name);
-  const partners = Partners.map(({ Name: name, Key: key }) => ({ name, key }));
+  const partners = Partners.map(({ Name: name, Key: key, Domain: domain }) =>
+    protocol < 2 || key === DATACENTER_MARK ? { name, key } : { name, key, domain },
+  );
   return {
     ...hub,
     places: hasHub ? places : hub.places,

@@ -191,8 +191,10 @@ export const StoredHub = z.object({
   keyPem: z.string(),
   /** The hub, and the datacenters that could replace it. */
   places: z.readonly(z.array(StoredHubPlace)),
-  /** The other sites with which this one exchanges services. */
-  partners: z.readonly(z.array(z.object({ name: z.string(), key: z.string() }))),
+  /** The other sites with which this one exchanges services. A hub of protocol 1 names no trust domain. */
+  partners: z.readonly(
+    z.array(z.object({ name: z.string(), key: z.string(), domain: z.exactOptional(z.string()) })),
+  ),
   /** When the hub was last restored. Each change of this row causes a backup, which replaces the lost copies. */
   restoredAtMs: z.exactOptional(z.number()),
 });

@@ -204,7 +204,15 @@ describe('a report', () => {
 });
 
 describe('the partners in the answer', () => {
-  const partner = (Name: string) => ({ Name, Key: markOf(`key of ${Name}`) });
+  const partner = (Name: string) => ({ Name, Key: markOf(`key of ${Name}`), Domain: '' });
+
+  test('have the trust domain under which the hub knows them', async () => {
+    const { hub, report } = hubEnd();
+    hub.end('plant', wanting('shop'));
+    await hub.peering('plant', partner('plant').Key);
+    const { Partners } = await report({ Wanted: ['plant'] });
+    expect(Partners).toEqual([{ ...partner('plant'), Domain: 'plant.consul' }]);
+  });
 
   test('are the sites of this hub that want each other', async () => {
     const { hub, report } = hubEnd();

@@ -173,7 +173,7 @@ describe('a report', () => {
 
   test('has the servers, the wanted sites and the known partners', async () => {
     const { shop, calls, report } = await reporting({
-      Partners: [{ Name: 'plant', Key: 'new' }],
+      Partners: [{ Name: 'plant', Key: 'new', Domain: 'plant.consul' }],
     });
     await report();
     shop.status.Datacenters = [];
