@@ -4,7 +4,7 @@
  * service in the config entry `exported-services` of the datacenter that has the service.
  */
 
-import { type HostUse, otherIntentionText } from '../../model/acl/host-access.ts';
+import { type ExposeKind, type HostUse, otherIntentionText } from '../../model/acl/host-access.ts';
 import {
   ConfigEntryRequest,
   type ConfigEntryRow,
@@ -26,6 +26,7 @@ import {
   allowingSource,
   blockOwner,
   COMMAND_OWNER,
+  listBlockOwners,
   removeOwners,
 } from '../../model/intention/owners.ts';
 import { type RpcCaller, RpcError } from '../../rpc/method.ts';
@@ -113,11 +114,20 @@ export interface Allowing {
   readonly owner?: string;
   /** Whether the owner gives up the callers that it does not name. */
   readonly isWholeList?: boolean;
+  /** Whether the blocks of all other hosts give them up too. */
+  readonly isOfAllHosts?: boolean;
 }
 
-/** A block says all that its host allows. A command adds to what earlier ones have allowed. */
-export function allowingOf({ Datacenter, Node }: HostUse, isBlock: boolean): Allowing {
-  return { owner: isBlock ? blockOwner(Datacenter, Node) : COMMAND_OWNER, isWholeList: isBlock };
+/**
+ * A command adds to what earlier ones have allowed, and a block says all that its host allows. The hosts
+ * of a site share the list of a device, so each of them also speaks for those that are off.
+ */
+export function allowingOf(
+  { Datacenter, Node }: HostUse,
+  { IsBlock, IsDevice }: ExposeKind,
+): Allowing {
+  if (!IsBlock) return { owner: COMMAND_OWNER };
+  return { owner: blockOwner(Datacenter, Node), isWholeList: true, isOfAllHosts: IsDevice };
 }
 
 /** Writes the missing intentions for `callers`, in one write. None that says something else is replaced. */
@@ -221,7 +231,7 @@ function withCallers(
   sources: readonly SourceIntention[],
   service: string,
   callers: Callers,
-  { owner, isWholeList }: Allowing,
+  { owner, isWholeList, isOfAllHosts }: Allowing,
 ): readonly SourceIntention[] {
   const added = callers.flatMap((caller) => {
     const known = sources.find((one) => isSameCaller(one, caller));
@@ -229,7 +239,8 @@ function withCallers(
     if (known.Action === 'allow') return [];
     throw new RpcError(otherIntentionText(caller, service));
   });
-  const { left } = removeOwners(sources, isWholeList && owner ? [owner] : [], callers);
+  const own = isWholeList && owner ? [owner] : [];
+  const { left } = removeOwners(sources, isOfAllHosts ? listBlockOwners(sources) : own, callers);
   const isNamed = (source: SourceIntention) => callers.some((one) => isSameCaller(one, source));
   const allow = (one: SourceIntention) =>
     one.ExpiresAt ? allowingSource(one, owner) : addOwner(one, owner);

@@ -23,7 +23,13 @@ import {
   entriesAt,
   exportToPeerCallers,
 } from '../../federation/sites/peer-callers.ts';
-import { HostToken, type HostUse, NO_PERMIT, PermitRequest } from '../../model/acl/host-access.ts';
+import {
+  type ExposeKind,
+  HostToken,
+  type HostUse,
+  NO_PERMIT,
+  PermitRequest,
+} from '../../model/acl/host-access.ts';
 import { ACLTokenGetRequest } from '../../model/acl/rpc.ts';
 import { type Caller, callerOf, isSameCaller, parseCaller } from '../../model/intention/caller.ts';
 import { type Intention, IntentionQueryRequest } from '../../model/intention/intention.ts';
@@ -63,7 +69,7 @@ export interface SidecarCaller {
 /** The callers of `expose`. Those of a block replace what that block has allowed before. */
 interface AllowList {
   readonly callers: readonly string[];
-  readonly isBlock: boolean;
+  readonly kind: ExposeKind;
 }
 
 export function useOf({ agent: { own } }: Host, Service: string): HostUse {
@@ -135,13 +141,13 @@ export async function sidecarAccess(
   host: Host,
   { token, may, isAgent }: SidecarCaller,
   service: string,
-  list: AllowList = { callers: [], isBlock: false },
+  list: AllowList = { callers: [], kind: { IsBlock: false, IsDevice: false } },
 ): Promise<HostToken> {
-  const { callers, isBlock } = list;
+  const { callers, kind } = list;
   const Use = useOf(host, service);
   if (may?.allows('acl:write')) {
     const request = PermitRequest.of({ Use, Allow: callers, Token: token });
-    const made = await onceLinked(host.clock, () => askForPermit(host, request, isBlock));
+    const made = await onceLinked(host.clock, () => askForPermit(host, request, kind));
     await untilReplicated(host, made);
     await holdsWithin(host.clock, INTENTION_PATIENCE_MS, () =>
       allAllowed(host, made, service, callers),
@@ -257,17 +263,17 @@ export function lookUpPeer({ rpc, agent }: Host, Token: string, Name: string): P
 }
 
 /** Writes the intentions and exports with the caller's own rights. */
-async function allow(host: Host, Token: string, service: string, { callers, isBlock }: AllowList) {
+async function allow(host: Host, Token: string, service: string, { callers, kind }: AllowList) {
   const entries = entriesAt(host.rpc, host.agent.own.datacenter, Token);
-  await allowCallers(entries, service, callers, allowingOf(useOf(host, service), isBlock));
+  await allowCallers(entries, service, callers, allowingOf(useOf(host, service), kind));
   await exportToPeerCallers(entries, service, callers);
 }
 
 /** A primary of protocol 1 knows no owners, and writes intentions that last. */
-async function askForPermit({ rpc }: Host, request: PermitRequest, IsBlock: boolean) {
-  if (!IsBlock && request.Allow.length === 0) return rpc.call(HOST_PERMIT, request);
+async function askForPermit({ rpc }: Host, request: PermitRequest, kind: ExposeKind) {
+  if (!kind.IsBlock && request.Allow.length === 0) return rpc.call(HOST_PERMIT, request);
   try {
-    return await rpc.call(HOST_EXPOSE, { IsBlock, ...request });
+    return await rpc.call(HOST_EXPOSE, { ...kind, ...request });
   } catch (error) {
     if (!isUnknownMethod(textOf(error))) throw error;
     return rpc.call(HOST_PERMIT, request);

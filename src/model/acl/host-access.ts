@@ -26,8 +26,12 @@ export const PermitRequest = struct({
 });
 export type PermitRequest = TypeOf<typeof PermitRequest>;
 
-/** A permit for `expose`, which owns the intentions of `Allow`: a block if `IsBlock`, else the command. */
-export const ExposeRequest = struct({ ...PermitRequest.fields, IsBlock: bool });
+/**
+ * A permit for `expose`, which owns the intentions of `Allow`: a block if `IsBlock`, else the command.
+ * The block of a device comes from the fleet's file.
+ */
+export const ExposeRequest = struct({ ...PermitRequest.fields, IsBlock: bool, IsDevice: bool });
+export type ExposeKind = Pick<TypeOf<typeof ExposeRequest>, 'IsBlock' | 'IsDevice'>;
 
 /** `Owners` are named as in `model/intention/owners.ts`. */
 export const DisownRequest = struct({

@@ -22,6 +22,11 @@ export function blockOwner(datacenter: string, node: string): string {
   return `${BLOCK}${datacenter}/${encodeURIComponent(node.toLowerCase())}`;
 }
 
+/** The blocks of all hosts that own one of these intentions. */
+export function listBlockOwners(sources: readonly Described[]): readonly string[] {
+  return sources.flatMap(listOwners).filter((one) => one.startsWith(BLOCK));
+}
+
 interface Described {
   readonly Action?: string | undefined;
   readonly Description?: string | undefined;

@@ -85,7 +85,7 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
   return [
     serveWrite(deps, HOST_PERMIT, (deps, request) => grant(deps, request, {})),
     serveWrite(deps, HOST_EXPOSE, (deps, request) =>
-      grant(deps, request, allowingOf(request.Use, request.IsBlock)),
+      grant(deps, request, allowingOf(request.Use, request)),
     ),
     serveWrite(deps, HOST_DISOWN, (deps, { Use, Owners }) =>
       oneAtATime(() => disownCallers(storedEntries(deps), Use.Service, Owners)),

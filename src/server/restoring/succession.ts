@@ -21,7 +21,7 @@ import {
 } from '../../federation/members/records.ts';
 import { MANAGEMENT_DESCRIPTION, ManagedTokens } from '../../federation/secrets/managed-tokens.ts';
 import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
-import { purposeOf } from '../../model/acl/token-purpose.ts';
+import { type Described, purposeOf } from '../../model/acl/token-purpose.ts';
 import { FederationStateRequest } from '../../model/federation/federation-state.ts';
 import { Expulsion } from '../../model/federation/membership.ts';
 import type { PresentFederation } from '../../model/federation/restore.ts';
@@ -29,7 +29,7 @@ import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { deleteRow } from '../../state/fsm/write-row.ts';
 import { RENEWALS, type Renewal } from '../../state/rows/row.ts';
 import { fateOf } from '../../state/rows/table.ts';
-import { tokenBySecret } from '../../state/store/read/acl.ts';
+import { policies, tokenBySecret } from '../../state/store/read/acl.ts';
 import { federationState, systemMetadataEntries } from '../../state/store/read/small-tables.ts';
 import { silentLog } from '../../world/log/log.ts';
 import { directoryUsesIn, writeDirectoryUses } from '../backups/share.ts';
@@ -96,14 +96,19 @@ export async function replaceServers(
   ];
   for (const one of lost) {
     const own = { ID: digestOf(one.Key + one.NodeID).slice(0, 16), AtMs: Math.floor(clock.now()) };
+    const isOwn = (object: Described) => isMadeFor({ ...one, Datacenter: datacenter }, object);
     // The primary deletes the lost server's global tokens by these accessor IDs.
     const Tokens = allTokens(store.view())
-      .filter((token) => one.Node !== '' && isMadeFor({ ...one, Datacenter: datacenter }, token))
+      .filter(isOwn)
       .map(({ AccessorID }) => AccessorID);
+    // What its blocks have allowed ends with its permits. A successor of its name goes on with both.
+    const isSucceeded = one.Node.toLowerCase() === successor.name.toLowerCase();
+    const permits = isSucceeded ? [] : policies(store.view()).result.filter(isOwn);
     const expulsion = Expulsion.of({
       ...one,
       ...own,
       Tokens,
+      Policies: permits.map(({ ID }) => ID),
       Datacenter: datacenter,
       Role: 'server',
     });

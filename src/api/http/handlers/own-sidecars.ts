@@ -47,6 +47,7 @@ import {
   ALL_SERVICES,
   CallHop,
   Exposure,
+  followedGroup,
   isSocket,
   MadeSidecar,
   OwnSidecar,
@@ -249,7 +250,8 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
   }
-  const allowed = { callers: Allow, isBlock: body.Origin !== '' };
+  const kind = { IsBlock: body.Origin !== '', IsDevice: followedGroup(body.Origin) !== '' };
+  const allowed = { callers: Allow, kind };
   const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, allowed).catch(
     withStatus,
   );

@@ -1,0 +1,111 @@
+/** Goal: what a host's blocks have allowed can be taken away while that host is off, and after it is lost. */
+
+import { expect, test } from 'vitest';
+import { SECOND_MS } from '../../../src/base/time.ts';
+import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { plainBackup, restoreInto } from '../../support/federation/restored.ts';
+import { once } from '../../support/store/store-harness.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { declarePorts, FleetScene } from './fleet-scene.ts';
+import type { SiteScene } from './scene.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const LONG = { timeout: 600_000 };
+const FOLLOW = 'follow "clinics" { offers = ["10.1.0.0/24"] }';
+const file = (...callers: readonly string[]) => `hub = "hub"
+group "clinics" {
+  sites = ["clinic"]
+  expose "xray" { to = "10.1.0.200:443", allow = ${JSON.stringify(callers)} }
+}`;
+const block = (...callers: readonly string[]) =>
+  `expose "db" { to = 5432, allow = ${JSON.stringify(callers)} }`;
+
+function awaitCallers(scene: SiteScene, at: InvitedHost, names: readonly string[]) {
+  return scene.eventually(async () => {
+    const all = await scene.own<{ SourceName: string }[]>(at, 'GET', '/v1/connect/intentions');
+    expect(all.map(({ SourceName }) => SourceName).sort()).toEqual(names);
+  });
+}
+
+/** Backs `lost` up, switches it off, and prepares `spare` under its own name. */
+async function replace(
+  scene: SiteScene,
+  datacenter: string,
+  lost: InvitedHost,
+  spare: InvitedHost,
+) {
+  const client = lost.client(await scene.tokenOf(lost), { readsChunks: true });
+  const saving = client.expectOk({ method: 'GET', path: '/v1/snapshot' });
+  const found = plainBackup(once((await scene.simulation.settle(saving)).body));
+  lost.crash();
+  const { host, address, name: node } = spare;
+  const dialsOut = datacenter === 'clinic';
+  const wanAddress = dialsOut ? '' : `${address}:8443`;
+  const federation = {
+    place: { datacenter, node, address, wanAddress, dialsOut },
+    invitation: undefined,
+    listenAt: async () => [],
+    silence: 'force' as const,
+  };
+  await scene.simulation.settle(
+    restoreInto(host.world, found, { source: 'file', address, federation }),
+  );
+}
+
+test('a site that is restored under another node name follows a withdrawal', LONG, async () => {
+  const fleet = await FleetScene.start(1, []);
+  const { scene } = fleet;
+  const clinic = await fleet.openShop('clinic', FOLLOW);
+  await fleet.apply(file('admin@hub', 'nurse@hub'));
+  await awaitCallers(scene, clinic, ['admin', 'nurse']);
+  const spare = declarePorts(scene.host('spare', 'dials out'), FOLLOW);
+  await replace(scene, 'clinic', clinic, spare);
+  await spare.start();
+  await scene.untilOnline('clinic');
+  await fleet.apply(file('nurse@hub'));
+  await awaitCallers(scene, spare, ['nurse']);
+});
+
+test('a device loses a caller although a host that follows its group is off', LONG, async () => {
+  const fleet = await FleetScene.start(2, []);
+  const { scene } = fleet;
+  const clinic = await fleet.openShop('clinic', FOLLOW);
+  const [second, third] = ['second', 'third'].map((name) => scene.host(name, 'dials out'));
+  if (second === undefined || third === undefined) throw new Error('no hosts');
+  for (const host of [declarePorts(second, FOLLOW), third])
+    await host.join(
+      await clinic.invite(await scene.tokenOf(clinic), `kind=server&name=${host.name}`),
+    );
+  await fleet.apply(file('admin@hub', 'nurse@hub'));
+  await scene.simulation.run(30 * SECOND_MS);
+  const [rule] = await scene.own<{ Description: string }[]>(
+    clinic,
+    'GET',
+    '/v1/connect/intentions',
+  );
+  expect(rule?.Description).toContain('clinic/second');
+  second.crash();
+  await fleet.apply(file('nurse@hub'));
+  await awaitCallers(scene, clinic, ['nurse']);
+});
+
+test.each(['hub', 'west'])(
+  'the blocks of a lost server of %s end with it',
+  LONG,
+  async (datacenter) => {
+    const { scene, hub } = await FleetScene.start(3, []);
+    const west = await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+    const lost = datacenter === 'hub' ? hub : west;
+    await scene.simulation.settle(west.files.write('managementToken', scene.token));
+    lost.crash();
+    await declarePorts(lost, block('leaver', 'till')).start();
+    await awaitCallers(scene, lost, ['leaver', 'till']);
+    await scene.simulation.run(10 * SECOND_MS);
+    const spare = declarePorts(scene.host('spare', 'gateway'), block('till'));
+    await replace(scene, datacenter, lost, spare);
+    await spare.start();
+    await awaitCallers(scene, datacenter === 'hub' ? spare : hub, ['till']);
+  },
+);
