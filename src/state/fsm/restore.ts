@@ -19,6 +19,7 @@ import { AutopilotConfig } from '../../model/cluster/operator.ts';
 import { SystemMetadataEntry } from '../../model/cluster/system-metadata.ts';
 import { ConfigEntryRequest } from '../../model/config-entry/config-entry.ts';
 import { FederationStateRequest } from '../../model/federation/federation-state.ts';
+import { findListedGroup, INVENTORY_KEY } from '../../model/fleet/keys.ts';
 import { Intention } from '../../model/intention/intention.ts';
 import { DirEntry } from '../../model/kv/kv.ts';
 import { Session } from '../../model/kv/session.ts';
@@ -106,6 +107,12 @@ const SHARED_TYPES: ReadonlySet<number> = new Set([
   COMMAND_TYPES.SystemMetadata,
 ]);
 
+/** Of the keys, only those of a fleet grant rights. */
+function isShared(type: number, { key }: WriteRecord): boolean {
+  if (key === undefined) return SHARED_TYPES.has(type);
+  return key === INVENTORY_KEY || findListedGroup(key) !== undefined;
+}
+
 /**
  * Checks a state, and keeps only the records that datacenters share. Rejects as `restoreState` does.
  * `measured` is called at the end, with the size that the whole state would have in a store.
@@ -116,14 +123,15 @@ export async function checkState(
 ): Promise<StoreView> {
   const store = new Store();
   const scale = createScale();
-  const restorer = new Restorer(store, SHARED_TYPES, measured && scale.weigh);
+  const restorer = new Restorer(store, isShared, measured && scale.weigh);
   for await (const chunk of chunks) restorer.add(chunk);
   store.publish(restorer.finish().lastIndex);
   measured?.(sumOf(store.size, scale.size()));
   return store.view();
 }
 
-type WriteRecord = (tx: Transaction) => void;
+/** That of a key also has its name. */
+type WriteRecord = ((tx: Transaction) => void) & { readonly key?: string };
 
 /** Measures records without keeping them: they are loaded into a store that is dropped at times. */
 function createScale(): { readonly weigh: (write: WriteRecord) => void; size(): StoreSize } {
@@ -142,8 +150,8 @@ function createScale(): { readonly weigh: (write: WriteRecord) => void; size(): 
 
 class Restorer {
   readonly #store: Store;
-  /** Records of other types are only checked. Absent: all are stored. */
-  readonly #kept: ReadonlySet<number> | undefined;
+  /** Other records are only checked. Absent: all are stored. */
+  readonly #isKept: typeof isShared | undefined;
   /** Gets the records that are not stored. */
   readonly #passed: ((write: WriteRecord) => void) | undefined;
   #loading: Transaction | undefined;
@@ -165,9 +173,9 @@ class Restorer {
   readonly #unknownFields = new Set<string>();
   readonly #skippedTypes = new Map<number, number>();
 
-  constructor(store: Store, kept?: ReadonlySet<number>, passed?: (write: WriteRecord) => void) {
+  constructor(store: Store, isKept?: typeof isShared, passed?: (write: WriteRecord) => void) {
     this.#store = store;
-    this.#kept = kept;
+    this.#isKept = isKept;
     this.#passed = passed;
   }
 
@@ -225,7 +233,7 @@ class Restorer {
       : RECORDS.get(type);
     if (record !== undefined) {
       const restore = record(reader);
-      if (this.#kept?.has(type) ?? true) {
+      if (this.#isKept?.(type, restore) ?? true) {
         this.#loading ??= this.#store.load(lastIndex);
         restore(this.#loading);
       } else this.#passed?.(restore);
@@ -254,13 +262,23 @@ function enterpriseRecord(type: number): DecodeError {
 }
 
 /** Decodes a record and returns a function that writes it. Decoding may fail, writing must not. */
-type ReadRecord = (reader: MsgpackReader) => (tx: Transaction) => void;
+type ReadRecord = (reader: MsgpackReader) => WriteRecord;
 
 function record<T>(codec: Codec<T>, write: (tx: Transaction, value: T) => void): ReadRecord {
   return (reader) => {
     const value = codec.decode(reader);
     return (tx) => write(tx, value);
   };
+}
+
+function readKey(reader: MsgpackReader): WriteRecord {
+  const entry = DirEntry.decode(reader);
+  const write = (tx: Transaction): void => {
+    tx.put(tables.kvsTable, entry);
+    tx.raiseIndexRow(tables.kvsTable.name, entry.ModifyIndex);
+  };
+  write.key = entry.Key;
+  return write;
 }
 
 /** A row that raises the index row of its table to the row's own index. */
@@ -307,13 +325,7 @@ const RECORDS: ReadonlyMap<number, ReadRecord> = new Map([
     COMMAND_TYPES.ACLBootstrap,
     record(ACLBootstrapRecord, (tx, row) => tx.setIndexRow(ACL_BOOTSTRAP_ROW, row.ModifyIndex)),
   ],
-  [
-    COMMAND_TYPES.KVS,
-    record(DirEntry, (tx, entry) => {
-      tx.put(tables.kvsTable, entry);
-      tx.raiseIndexRow(tables.kvsTable.name, entry.ModifyIndex);
-    }),
-  ],
+  [COMMAND_TYPES.KVS, readKey],
   [
     COMMAND_TYPES.Tombstone,
     record(DirEntry, (tx, { Key, ModifyIndex }) => {

@@ -120,6 +120,7 @@ test(
     };
     await fleet.apply(allowing('admin', 'nurse'));
     await fleet.succeed('snapshot save /before.snap');
+    await fleet.apply(allowing('admin', 'nurse', 'visitor'));
     await fleet.apply(allowing('nurse', 'doctor'));
     await fleet.succeed('snapshot restore /before.snap');
     await fleet.apply(allowing('nurse', 'doctor'));

@@ -45,7 +45,7 @@ import { AddressBook } from '../../calls/addresses.ts';
 import { preparedEntry } from '../../endpoints/config-entry-write.ts';
 import { readableShares } from '../../shares/records.ts';
 import { type FormCorrection, findFormCorrections } from './acl-forms.ts';
-import { type DeviceGrant, type NarrowList, narrowingBy, narrowLists } from './devices.ts';
+import { narrowLists } from './devices.ts';
 import { readMeshId, readParts, siteName, tokenName } from './names.ts';
 
 const REPLACEMENTS: Readonly<Record<string, string>> = { allow: 'expiry of', deny: 'denial' };
@@ -76,8 +76,6 @@ export interface Corrections {
   readonly addresses: readonly CallerAddress[];
   /** What replaces the lists of the fleet's groups, by their names. */
   readonly lists: ReadonlyMap<string, GroupList>;
-  /** The same for a list that the state does not show. Absent if none needs that. */
-  readonly narrowList: NarrowList | undefined;
   /** Corrects the inventory of the state's fleet. Absent if none needs that. */
   readonly inventory: ((before: Inventory) => Inventory) | undefined;
   readonly withheld: readonly Withheld[];
@@ -90,8 +88,6 @@ export interface Corrected {
   readonly hasGlobals: boolean;
   /** `snapshot restore` keeps the present shares, so those of its snapshot are not listed. */
   readonly omitsShares?: boolean;
-  /** A snapshot is read without its keys, so each entry for a device is listed. */
-  readonly lacksKeys?: boolean;
 }
 
 export function toUnixMs({ unixSeconds }: GoTime): number {
@@ -142,7 +138,7 @@ class Search {
     const forms = this.#findForms(tokens);
     const entries = [...this.#findIntentions(), ...this.#findExports()];
     const shares = this.#findShares();
-    const devices = this.#findDevices();
+    const lists = this.#findDevices();
     const suspended = this.#suspensions.map(([entry, [site = '']]) => {
       this.#withhold(entry, `the suspension of ${site}`, site);
       return site;
@@ -158,7 +154,7 @@ class Search {
       entries,
       shares,
       addresses: this.#findAddresses(),
-      ...devices,
+      lists,
       inventory,
       withheld: this.#withheld,
     };
@@ -355,33 +351,22 @@ class Search {
     return [correctEntry(before, body)];
   }
 
-  #findDevices(): Pick<Corrections, 'lists' | 'narrowList'> {
-    const { reader, datacenter, lacksKeys } = this.#state;
+  #findDevices(): Corrections['lists'] {
+    const { reader, datacenter } = this.#state;
     const named = this.#named('device', datacenter);
-    if (named.length + this.#removals.size === 0)
-      return { lists: new Map(), narrowList: undefined };
+    if (named.length + this.#removals.size === 0) return new Map();
     const ended = new Map(named.map(([entry, parts]) => [JSON.stringify(parts), entry]));
-    const findEnd = (grant: DeviceGrant) =>
-      this.#findRemoval(parseCaller(grant[2]).Peer) ?? ended.get(JSON.stringify(grant));
-    const withhold = (
-      entry: Withdrawal,
-      [group = '', service = '', caller = '']: readonly string[],
-    ) => {
+    return narrowLists(reader, (grant) => {
+      const [group, service, caller] = grant;
+      const { Peer } = parseCaller(caller);
+      const entry = this.#findRemoval(Peer) ?? ended.get(JSON.stringify(grant));
+      if (entry === undefined) return true;
       const title = `the device ${service} of the group ${group} for ${caller}`;
       this.#withhold(entry, title, `${service}.${group}`);
       const list = objectKey({ kind: 'ports', name: group });
-      this.#noteLoss(parseCaller(caller).Peer, list, describeGrant(service, caller));
-    };
-    for (const [entry, grant] of lacksKeys ? named : []) withhold(entry, grant);
-    const stays = (grant: DeviceGrant): boolean => {
-      const entry = findEnd(grant);
-      if (entry !== undefined) withhold(entry, grant);
-      return entry === undefined;
-    };
-    return {
-      lists: narrowLists(reader, narrowingBy(stays)),
-      narrowList: narrowingBy((grant) => findEnd(grant) === undefined),
-    };
+      this.#noteLoss(Peer, list, describeGrant(service, caller));
+      return false;
+    });
   }
 
   #findShares(): Corrections['shares'] {

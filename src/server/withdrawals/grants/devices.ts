@@ -10,7 +10,7 @@ import {
 import { kvList } from '../../../state/store/read/kv.ts';
 import type { StoreReader } from '../../../state/store/view.ts';
 
-export type DeviceGrant = readonly [group: string, service: string, caller: string];
+type DeviceGrant = readonly [group: string, service: string, caller: string];
 
 /** A site has only a replica of its lists, and so has no such grants. */
 function readLists(reader: StoreReader): readonly (readonly [string, GroupList])[] {
@@ -29,30 +29,20 @@ export function readDeviceGrants(reader: StoreReader): readonly DeviceGrant[] {
   );
 }
 
-/** A list without the callers that lose a device; `undefined` if none does. */
-export type NarrowList = (group: string, list: GroupList) => GroupList | undefined;
-
-export function narrowingBy(stays: (grant: DeviceGrant) => boolean): NarrowList {
-  return (group, list) => {
-    let hasLost = false;
-    const Devices = (list.Devices ?? []).map((device) => {
-      const Allow = device.Allow.filter((caller) => stays([group, device.Service, caller]));
-      hasLost ||= Allow.length < device.Allow.length;
-      return { ...device, Allow };
-    });
-    return hasLost ? { ...list, Devices } : undefined;
-  };
-}
-
-/** What replaces the lists of a store, by their groups. */
+/** The lists of a store in which a caller loses a device, without those callers, by their groups. */
 export function narrowLists(
   reader: StoreReader,
-  narrow: NarrowList,
+  stays: (grant: DeviceGrant) => boolean,
 ): ReadonlyMap<string, GroupList> {
   return new Map(
     readLists(reader).flatMap(([group, list]) => {
-      const narrowed = narrow(group, list);
-      return narrowed ? [[group, narrowed] as const] : [];
+      let hasLost = false;
+      const Devices = (list.Devices ?? []).map((device) => {
+        const Allow = device.Allow.filter((caller) => stays([group, device.Service, caller]));
+        hasLost ||= Allow.length < device.Allow.length;
+        return { ...device, Allow };
+      });
+      return hasLost ? [[group, { ...list, Devices }] as const] : [];
     }),
   );
 }

@@ -14,7 +14,6 @@ import {
   FLEET_PREFIX,
   findListedGroup,
   INVENTORY_KEY,
-  parseGroupList,
   parseInventory,
 } from '../../../model/fleet/keys.ts';
 import { RpcError } from '../../../rpc/method.ts';
@@ -56,7 +55,6 @@ export class LaterWithdrawals {
       datacenter,
       hasGlobals: true,
       omitsShares: true,
-      lacksKeys: true,
     };
     const all = findCorrections(state, later);
     const isNamed = ({ handle }: Withheld, name: string) =>
@@ -173,14 +171,13 @@ export class LaterWithdrawals {
 
   /** Adds the corrections to the other edits of the snapshot. It stays `undefined` if there are none. */
   addTo(edit: StateEdit | undefined): StateEdit | undefined {
-    const { entries, inventory, narrowList, policies, forms } = this.#corrections;
+    const { entries, inventory, lists, policies, forms } = this.#corrections;
     const endsTokens = forms.length + this.#listEndedTokens().length > 0;
     if (edit === undefined && !endsTokens) return undefined;
     const correct = (key: string, value: Uint8Array): Uint8Array => {
-      const [group, text] = [findListedGroup(key), Buffer.from(value).toString('utf8')];
+      const text = Buffer.from(value).toString('utf8');
       const before = key === INVENTORY_KEY ? parseInventory(text) : undefined;
-      const list = group === undefined ? undefined : parseGroupList(text);
-      const after = before ? inventory?.(before) : list && narrowList?.(group ?? '', list);
+      const after = before ? inventory?.(before) : lists.get(findListedGroup(key) ?? '');
       return after ? Buffer.from(JSON.stringify(after)) : value;
     };
     return {
@@ -196,7 +193,7 @@ export class LaterWithdrawals {
       }),
       ...(endsTokens && { tokens: (rows) => this.tokens(edit?.tokens?.(rows) ?? rows) }),
       ...(entries.length > 0 && { configEntries: (rows) => this.configEntries(rows) }),
-      ...((inventory || narrowList) && { keys: { prefix: FLEET_PREFIX, change: correct } }),
+      ...((inventory || lists.size > 0) && { keys: { prefix: FLEET_PREFIX, change: correct } }),
     };
   }
 
