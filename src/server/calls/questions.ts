@@ -23,9 +23,12 @@ interface Agent {
   unasked: AskedQuestion[];
   wake: (() => void) | undefined;
   expectedUntilMs: number;
+  /** That of its latest request. */
+  token: string;
 }
 
 interface OpenQuestion {
+  readonly asked: AskedQuestion;
   readonly awaited: Set<string>;
   readonly answers: NodeCalls[];
   readonly complete: AbortController;
@@ -44,9 +47,26 @@ export class CallQuestions {
   }
 
   /** Resolves when there are questions for this node, and with none after `waitMs`. */
-  async await(node: string, waitMs: number, left: AbortSignal): Promise<readonly AskedQuestion[]> {
-    const agent = this.#agents.get(node) ?? { unasked: [], wake: undefined, expectedUntilMs: 0 };
+  async await(
+    node: string,
+    token: string,
+    waitMs: number,
+    left: AbortSignal,
+  ): Promise<readonly AskedQuestion[]> {
+    const agent = this.#agents.get(node) ?? {
+      unasked: [],
+      wake: undefined,
+      expectedUntilMs: 0,
+      token,
+    };
     this.#agents.set(node, agent);
+    // After a rotation, the request that has waited with the former token has delivered nothing.
+    if (agent.token !== token) {
+      agent.token = token;
+      agent.unasked = [...this.#open.values()].flatMap(({ asked, awaited }) =>
+        awaited.has(node) ? asked : [],
+      );
+    }
     if (agent.unasked.length === 0) {
       const woken = new WaitController();
       const wake = (): void => woken.abort();
@@ -79,10 +99,11 @@ export class CallQuestions {
     if (this.#agents.size === 0) return [];
     const ID = ++this.#lastId;
     const awaited = new Set(this.#agents.keys());
-    const question: OpenQuestion = { awaited, answers: [], complete: new WaitController() };
+    const asked = { Server: this.#server, ID, Question };
+    const question: OpenQuestion = { asked, awaited, answers: [], complete: new WaitController() };
     this.#open.set(ID, question);
     for (const agent of this.#agents.values()) {
-      agent.unasked.push({ Server: this.#server, ID, Question });
+      agent.unasked.push(asked);
       agent.wake?.();
     }
     await pauseUnless(question.complete.signal, this.#clock, ANSWER_MS);

@@ -40,8 +40,8 @@ export function callEndpoints(
   const gatherAt = (name: string, request: CallListRequest) =>
     within(deps.clock, GATHER_MS, (signal) => callServer(name, CALLS_GATHER, request, signal));
   return [
-    serve(CALLS_AWAIT, ({ Node, MaxQueryTime }, { signal }) =>
-      questions.await(Node, Math.min(MaxQueryTime / NS_PER_MS, WAIT_MS_MAX), signal),
+    serve(CALLS_AWAIT, ({ Node, Token, MaxQueryTime }, { signal }) =>
+      questions.await(Node, Token, Math.min(MaxQueryTime / NS_PER_MS, WAIT_MS_MAX), signal),
     ),
     serve(CALLS_ANSWER, async (request, { signal }) => {
       // A client agent may have turned to another server since it got the question.

@@ -304,3 +304,21 @@ test("the DNS of a hub has no answer with a site's private address", LONG, async
   expect(await countAnswers('printer.service.clinic-1.peer.consul')).toBe(0);
   expect(await countAnswers(`${clinic.name}.node.clinic-1.peer.consul`)).toBe(0);
 });
+
+test('a plan knows the calls to a device after its site has got new tokens', LONG, async () => {
+  const fleet = await FleetScene.start(7, []);
+  const { scene } = fleet;
+  await addDevice(fleet, 'usual-box', '10.1.0.200');
+  const clinic = await fleet.openShop('clinic-1', follow('10.1.0.0/24'));
+  await fleet.succeed('reach -as=admin -all 1080');
+  const xray = (caller: string) =>
+    file(`expose "xray" { to = "10.1.0.200:443", allow = ["${caller}@hub"] }`, ['clinic-1']);
+  await fleet.apply(xray('admin'));
+  await awaitAnswer(fleet, 'xray.clinic-1', 'usual-box');
+  const token = await scene.tokenOf(clinic);
+  expect(await scene.run(clinic, 'federation rotate -yes -tokens clinic-1', token)).toMatchObject({
+    exit: 0,
+  });
+  const { text } = await fleet.attempt(xray('nurse'), '-plan');
+  expect(text).toContain('admin@hub has made 1 call to xray.clinic-1');
+});
