@@ -7,6 +7,7 @@ import {
   describeUsage,
   type Findings,
   judgeUsage,
+  lacksHost,
   listDoubts,
   listUsed,
   NOT_ASKED,
@@ -59,21 +60,24 @@ async function askSites(api: Asking, devices: readonly DeviceCall[]): Promise<Fi
       ...used,
       Service: `${used.Service}.${site}`,
     }));
+    const isSilent = own.some(({ service }) => lacksHost(found, service));
     const isWhole = own.every(
       ({ service }) => listDoubts(found, service, found.SinceMs).length === 0,
     );
-    return { site, Used, isWhole };
+    return { site, Used, isSilent, isWhole };
   });
-  const silent = sites.filter((site) => !lists.some((one) => one.site === site));
-  const partial = lists.flatMap(({ site, isWhole }) => (isWhole ? [] : site));
+  const heard = lists.filter(({ isSilent }) => !isSilent);
+  const silent = sites.filter((site) => !heard.some((one) => one.site === site));
+  const partial = heard.flatMap(({ site, isWhole }) => (isWhole ? [] : site));
   const doubts = [
     silent.length > 0 &&
       describeUnchecked(USAGE_QUESTION, `no records came from ${describeSites(silent)}`),
     partial.length > 0 &&
       `There may be more calls: the records of ${describeSites(partial)} do not cover all ${USAGE_DAYS} days.`,
   ].filter((text) => text !== false);
-  const isRecorded = lists.length > 0;
-  return { Used: isRecorded ? lists.flatMap(({ Used }) => Used) : null, isRecorded, doubts };
+  const Used = lists.flatMap((one) => one.Used);
+  const isRecorded = heard.length > 0;
+  return { Used: isRecorded || Used.length > 0 ? Used : null, isRecorded, doubts };
 }
 
 /** The lines for standard error after these callers have lost a service with its last instance. */

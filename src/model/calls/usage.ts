@@ -32,7 +32,7 @@ interface UsedCall {
 export interface Findings {
   /** `null` if no records could be read. */
   readonly Used: readonly UsedCall[] | null;
-  /** Whether a sidecar of those services is known. */
+  /** Whether a sidecar of those services is known, and all their hosts have answered. */
   readonly isRecorded: boolean;
   readonly doubts: readonly string[];
 }
@@ -84,6 +84,11 @@ export function queryForUsage(services: readonly string[]) {
   return { service, since: `${USAGE_DAYS}d`, limit: '0' };
 }
 
+/** Whether a host of the service has not answered. */
+export function lacksHost({ Missing }: ListedCalls, service: string): boolean {
+  return Missing.some((one) => concerns(one, service));
+}
+
 /** The services of which the list knows a sidecar. */
 function listRecorded(found: ListedCalls, services: readonly string[]): readonly string[] {
   const sidecars = [...found.Begins, ...found.Missing];
@@ -106,7 +111,8 @@ export function judgeUsage(seen: Look<ListedCalls>, lost: LostCalls): Findings {
     const whose = name === '*' ? '' : ` of ${name}`;
     return reasons.length > 0 ? `There may be more calls${whose}: ${reasons.join(', and ')}.` : [];
   });
-  return { Used: listUsed(found, lost), isRecorded: recorded.length > 0, doubts };
+  const isRecorded = recorded.length > 0 && !recorded.some((name) => lacksHost(found, name));
+  return { Used: listUsed(found, lost), isRecorded, doubts };
 }
 
 export function describeUsage(all: readonly Findings[], change: 'planned' | 'done'): Usage {

@@ -109,3 +109,14 @@ test.each(['hub', 'west'])(
     await awaitCallers(scene, datacenter === 'hub' ? spare : hub, ['till']);
   },
 );
+
+test('a withdrawal does not call a right unused while its records are off', LONG, async () => {
+  const { scene, hub } = await FleetScene.start(4, []);
+  const west = declarePorts(scene.host('west-1', 'gateway'), block('till'));
+  await scene.add(west, 'name=west');
+  await awaitCallers(scene, hub, ['till']);
+  west.crash();
+  const { text } = await scene.run(hub, 'intention delete till db');
+  expect(text).toContain('no records came from west');
+  expect(text).not.toContain('None of them');
+});
