@@ -34,7 +34,7 @@ export function stayingSitesWarnings(reader: StoreReader, hub: string, to: strin
   const names = siteNames(reader, hub);
   if (names === undefined) return [];
   return [
-    `${hub} stays the hub of these untrusted sites, which reach no service of ${to} and have no link while ${hub} is down: ${names}. They move to ${to} only if ${hub} is removed.`,
+    `${hub} stays the hub of these untrusted sites, which have no link while ${hub} is down: ${names}. They move to ${to} only if ${hub} is removed.`,
     `New sites get ${to} as their hub. So no site of ${hub} can be added, or get a new computer, until ${hub} is the primary again.`,
   ];
 }
