@@ -34,21 +34,20 @@ export async function findGuestServices(
   const { Datacenter: hub } = await api.read('GET /v1/internal/people/hub');
   const datacenters = await api.read('GET /v1/catalog/datacenters');
   const find = async (text: string): Promise<GuestService> => {
-    const [destination = '', dc = hub, ...rest] = text.toLowerCase().split('.');
+    const [destination = '', site, ...rest] = text.toLowerCase().split('.');
+    const dc = site ?? hub;
     if (rest.length > 0 || !isPlainName(destination) || !isPlainName(dc))
       throw new UsageError(
         `-allow takes SERVICE or SERVICE.SITE, and not ${JSON.stringify(text)}.`,
       );
-    const names = Object.keys(
-      (await attempt(`Cannot look for ${text}`, () =>
-        api.read('GET /v1/catalog/services', { dc }),
-      )) ?? {},
-    );
-    if (!names.some((one) => one.toLowerCase() === destination))
+    if (site !== undefined && datacenters.includes(site))
       throw new CommandError(
-        `${dc} has no service ${destination}.${suggestName(destination, names)}`,
+        `${site} is a datacenter, and an intention applies in all of them, so a guest cannot get ${destination} in ${site} alone. ` +
+          `To allow ${destination} in every datacenter, write -allow=${destination}.`,
       );
-    const caller = { Name: GUEST + name, Peer: datacenters.includes(dc) ? '' : hub };
+    const places = site === undefined ? [...new Set([hub, ...datacenters])] : [site];
+    await requireService(api, destination, places);
+    const caller = { Name: GUEST + name, Peer: site === undefined ? '' : hub };
     const there = api.via(dc, (client) => client);
     const old = await findIntention(there, { source: callerText(caller), destination });
     if (old !== undefined && !(old.Action === 'allow' && old.ExpiresAt)) {
@@ -65,6 +64,24 @@ export async function findGuestServices(
     return { caller, destination, dc };
   };
   return Promise.all(allowed.map(find));
+}
+
+/** Throws unless one of `places` has the service. A place that fails matters only if no other has it. */
+async function requireService(api: AgentApi, service: string, places: readonly string[]) {
+  const known: string[] = [];
+  const failures: string[] = [];
+  for (const dc of places) {
+    try {
+      const names = Object.keys((await api.read('GET /v1/catalog/services', { dc })) ?? {});
+      if (names.some((one) => one.toLowerCase() === service)) return;
+      known.push(...names);
+    } catch (error) {
+      failures.push(`Cannot look for ${service}.${dc}: ${textOf(error)}`);
+    }
+  }
+  if (failures.length > 0) throw new CommandError(failures.map(printable).join('\n'));
+  const lacks = places.length === 1 ? `${places[0]} has no` : 'No datacenter has a';
+  throw new CommandError(`${lacks} service ${service}.${suggestName(service, known)}`);
 }
 
 export function listGuestSites(services: readonly GuestService[]): readonly string[] {

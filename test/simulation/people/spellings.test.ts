@@ -1,0 +1,66 @@
+/**
+ * Goal: a name that one command prints, such as `db.lab` or `people:it`, means the same to the others, or is
+ * refused. Each answer is compared with the calls that a guest really makes.
+ */
+
+import { beforeAll, expect, test } from 'vitest';
+import { SECOND_MS } from '../../../src/base/time.ts';
+import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { findLine, SimulatedLaptop } from '../laptops/laptop.ts';
+import { SiteScene } from '../sites/scene.ts';
+
+useRepeatableSignatures();
+useSynchronousZlib();
+
+const LONG = { timeout: 600_000 };
+
+let scene: SiteScene;
+const run = (line: string) => scene.run(scene.hub, line);
+const refusal = (text: string, exit = 1) => ({ exit, text: expect.stringContaining(text) });
+
+async function succeed(line: string, at = scene.hub, token = scene.token): Promise<string> {
+  const { exit, text } = await scene.run(at, line, token);
+  expect(exit, text).toBe(0);
+  return text;
+}
+
+/** The hub and its spoke `lab` each have a `db`. `lab` also has `wiki`, and the site `clinic` has `xray`. */
+beforeAll(async () => {
+  scene = await SiteScene.of(1);
+  const clinic = await scene.site('clinic');
+  const lab = await scene.add(scene.host('lab-1', 'gateway'), 'kind=datacenter&name=lab');
+  await scene.serve(lab, 8080);
+  await scene.serve(clinic, 443);
+  await succeed('expose db 5432');
+  await scene.eventually(() => scene.json(lab, 'PUT', '/v1/agent/expose/db', { Port: 8080 }));
+  await succeed('expose wiki 8080', lab);
+  await succeed('expose xray 443', clinic, await scene.tokenOf(clinic));
+  await succeed('intention create people:it wiki');
+  await scene.simulation.run(10 * SECOND_MS);
+  const laptop = new SimulatedLaptop(scene, 1);
+  const invited = await succeed('people invite -for=2h -group=it -allow=xray.clinic bob');
+  await laptop.succeed(`login ${findLine(invited)}`);
+  await scene.simulation.run(10 * SECOND_MS);
+  await laptop.reach('wiki.lab 15001');
+  await laptop.reach('xray.clinic 15002');
+  await scene.reaches(laptop, 15_001, lab);
+  await scene.reaches(laptop, 15_002, clinic);
+  await scene.simulation.run(10 * SECOND_MS);
+}, LONG.timeout);
+
+test('an invitation for the service of one datacenter opens no other', LONG, async () => {
+  for (const name of ['db.lab', 'db.hub']) {
+    const invited = await run(`people invite -for=1h -allow=${name} dora`);
+    expect.soft(invited, name).toEqual(refusal('write -allow=db'));
+  }
+  expect(await succeed('intention list')).not.toContain('dora');
+  expect(await succeed('people')).not.toContain('dora');
+});
+
+test('an invitation finds a service in any datacenter', LONG, async () => {
+  await succeed('people invite -for=1h -allow=wiki ed');
+  expect(await succeed('intention check guest:ed wiki')).toContain('Allowed');
+  expect(await run('people invite -for=1h -allow=wikki fay')).toEqual(
+    refusal('Did you mean "wiki"?'),
+  );
+});
