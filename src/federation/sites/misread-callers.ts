@@ -78,7 +78,7 @@ function meantService(reader: StoreReader, named: Caller): Caller | undefined {
  * Throws an `RpcError` for a destination such as `printer.shop`, unless it has intentions already.
  * Intentions apply only where their destination runs, so one that is stored here would have no effect.
  */
-export function refuseForeignDestination(reader: StoreReader, destination: string): void {
+function refuseForeignDestination(reader: StoreReader, destination: string): void {
   const meant = meantService(reader, { Name: destination, Peer: '' });
   if (!meant || serviceIntentions(reader, destination).result) return;
   throw new RpcError(
@@ -112,6 +112,20 @@ export function ownPeopleViolation(
   const hub = Peer === '' && namesPeople(Name) ? hubIn(reader) : null;
   if (hub === null) return undefined;
   return `people log in at the hub of this site, so write ${callerText({ Name, Peer: hub.name })}`;
+}
+
+/**
+ * Throws an `RpcError` for a call on which the intentions of this place cannot decide, such as that of `guest:bob` to
+ * `xray.clinic`. To find no intention for it would pass for a denial. `source` is written as users do.
+ */
+export function refuseMisplacedCall(
+  reader: StoreReader,
+  source: string,
+  destination: string,
+): void {
+  refuseForeignDestination(reader, destination);
+  const violation = ownPeopleViolation(reader, parseCaller(source));
+  if (violation !== undefined) throw new RpcError(`Bad request: ${violation}`);
 }
 
 function isStored(reader: StoreReader, source: Caller, destination: string): boolean {

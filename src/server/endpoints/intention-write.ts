@@ -4,7 +4,10 @@
  * intentions to the same destination at the same time.
  */
 
-import { refuseMisreadCallers } from '../../federation/sites/misread-callers.ts';
+import {
+  refuseMisplacedCall,
+  refuseMisreadCallers,
+} from '../../federation/sites/misread-callers.ts';
 import { ABSENT } from '../../model/absence.ts';
 import { EXPIRING_INTENTIONS, featureOfRules } from '../../model/config-entry/server-versions.ts';
 import { permissionViolation } from '../../model/envoy/requests.ts';
@@ -174,6 +177,7 @@ function removal(deps: IntentionWriteDeps, options: Intention): Change {
   const pair = { source: SourceName, destination: DestinationName };
   const known = exactIntention(deps.store.view(), pair).result;
   if (known === null) {
+    refuseMisplacedCall(deps.store.view(), SourceName, DestinationName);
     const names = `source=${JSON.stringify(SourceName)}, destination=${JSON.stringify(DestinationName)}`;
     throw new RpcError(`${ABSENT.intention}: ${names}`);
   }

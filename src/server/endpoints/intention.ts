@@ -4,7 +4,7 @@
  */
 
 import { bytesText } from '../../base/text/bytes.ts';
-import { refuseForeignDestination } from '../../federation/sites/misread-callers.ts';
+import { refuseMisplacedCall } from '../../federation/sites/misread-callers.ts';
 import { INTENTION_FIELDS } from '../../model/filter/fields.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { admitsCaller } from '../../model/intention/enforced.ts';
@@ -107,7 +107,7 @@ export function intentionEndpoints(deps: IntentionDeps): readonly ServedMethod[]
       }
       const pair = { source: Check.SourceName, destination: Check.DestinationName };
       await readable(deps, request);
-      refuseForeignDestination(deps.store.view(), pair.destination);
+      refuseMisplacedCall(deps.store.view(), pair.source, pair.destination);
       const { result } = matchingIntentions(deps.store.view(), 'destination', pair.destination);
       const terms = { byDefault: intentionsDefault(deps), nowMs: deps.clock.now() };
       return { Allowed: admitsCaller(result, { Name: pair.source, Peer: '' }, terms) };

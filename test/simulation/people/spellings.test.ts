@@ -64,3 +64,19 @@ test('an invitation finds a service in any datacenter', LONG, async () => {
     refusal('Did you mean "wiki"?'),
   );
 });
+
+test('a check or a deletion never takes an allowed call for a denied one', LONG, async () => {
+  await succeed('intention check -datacenter=clinic guest:bob@hub xray');
+  for (const [words, hint] of [
+    ['guest:bob xray.clinic', 'only the intentions in clinic decide'],
+    ['guest:bob@hub xray.clinic', 'only the intentions in clinic decide'],
+    ['app@clinic xray.clinic', 'only the intentions in clinic decide'],
+    ['-datacenter=clinic guest:bob xray', 'write guest:bob@hub'],
+    ['-datacenter=clinic people:it xray', 'write people:it@hub'],
+  ] as const) {
+    expect.soft(await run(`intention check ${words}`), words).toEqual(refusal(hint, 2));
+    expect.soft(await run(`intention delete -if-exists ${words}`), words).toEqual(refusal(hint));
+  }
+  await succeed('intention delete -if-exists -datacenter=clinic people:it@hub xray');
+  await succeed('intention delete -if-exists app@clinic db');
+});

@@ -317,17 +317,15 @@ async function check(http: HttpRequest, context: HttpContext): Promise<HttpAnswe
   const caller = await peerCallerIn(http, context);
   const local = { Name: names.SourceName, Peer: '' };
   const call = { caller: caller ?? local, destination: names.DestinationName };
-  if (caller !== undefined || isOnePerson(local)) {
-    const decide = isOnePerson(call.caller) ? isPersonAllowed : isPeerCallAllowed;
-    return jsonAnswer(decisionJson.text({ Allowed: await decide(http, context, call) }));
-  }
   const request = IntentionQueryRequest.of({
     ...written(http, context),
     Check: { ...names, SourceType: http.query.get('source-type') || 'consul' },
   });
-  return jsonAnswer(
-    decisionJson.text(await context.rpc.call(method.INTENTION_CHECK, request, http.signal)),
-  );
+  // The server decides only on local services, but refuses misplaced names for every caller.
+  const decision = await context.rpc.call(method.INTENTION_CHECK, request, http.signal);
+  if (caller === undefined && !isOnePerson(local)) return jsonAnswer(decisionJson.text(decision));
+  const decide = isOnePerson(call.caller) ? isPersonAllowed : isPeerCallAllowed;
+  return jsonAnswer(decisionJson.text({ Allowed: await decide(http, context, call) }));
 }
 
 type Side = 'source' | 'destination';
