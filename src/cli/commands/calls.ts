@@ -105,7 +105,11 @@ ${TIME_HELP}`,
     flags: [
       { name: 'open', kind: 'bool', help: 'Only the calls that have not ended.' },
       { name: 'since', kind: 'string', help: 'Only the calls that were open since this TIME.' },
-      { name: 'service', kind: 'string', help: 'Only the calls to this SERVICE, or SERVICE.SITE.' },
+      {
+        name: 'service',
+        kind: 'string',
+        help: 'Only the calls to this SERVICE, or SERVICE.PLACE.',
+      },
       { name: 'caller', kind: 'string', help: 'Only the calls of NAME, NAME@PLACE or *@PLACE.' },
       {
         name: 'collected',
@@ -151,17 +155,22 @@ function readQuestion({ flags, nowMs }: Session) {
   };
 }
 
-/** The records of `xray.clinic-3` are in that site. A service of this place can have a dot in its name too. */
+/** The records of `xray.clinic-3` are in that site or datacenter. A local service can have a dot in its name too. */
 async function aimQuestion(session: Session) {
   const question = readQuestion(session);
   const { service = '' } = question;
   const dot = service.lastIndexOf('.');
   if (dot < 1 || session.flags.has('datacenter') || question.collected !== undefined)
     return question;
-  const site = service.slice(dot + 1).toLowerCase();
-  const sites = await untrustedSites(session.api, SITES_MS);
-  const isSite = 'names' in sites && sites.names.includes(site);
-  return isSite ? { ...question, service: service.slice(0, dot), dc: site } : question;
+  const dc = service.slice(dot + 1).toLowerCase();
+  const isAimed = await isPlace(session.api, dc);
+  return isAimed ? { ...question, service: service.slice(0, dot), dc } : question;
+}
+
+async function isPlace(api: AgentApi, name: string): Promise<boolean> {
+  const sites = await untrustedSites(api, SITES_MS);
+  if ('names' in sites && sites.names.includes(name)) return true;
+  return (await api.read('GET /v1/catalog/datacenters')).includes(name);
 }
 
 /** Returns the exit code. */
@@ -180,7 +189,11 @@ function reportCoverage(
   return exitCode || (read.answered.some(({ Value }) => Value.Missing.length > 0) ? INCOMPLETE : 0);
 }
 
-const NOTHING = 'No such call is recorded, or this token may not read it.\n';
+function describeNothing({ flags }: Session, question: object): string {
+  const nothing = 'No such call is recorded, or this token may not read it.\n';
+  if (flags.has('datacenter') || flags.bool('collected') || 'dc' in question) return nothing;
+  return `${nothing}A call is recorded where its service runs. To ask the other datacenters and sites too, add -datacenter=all.\n`;
+}
 
 async function listRecords(session: Session): Promise<number> {
   const { api, flags, terminal } = session;
@@ -191,7 +204,9 @@ async function listRecords(session: Session): Promise<number> {
   const query = { ...(await aimQuestion(session)), limit: `${limit}` };
   const lists = await readInDatacenters<CallList>(api, flags, 'calls', query);
   const read = mapReads(lists, ({ Records }) => Records.map(describeRecord));
-  const text = isEmpty(read) ? NOTHING : tableOf(read, RECORD_HEAD, rowOfRecord);
+  const text = isEmpty(read)
+    ? describeNothing(session, query)
+    : tableOf(read, RECORD_HEAD, rowOfRecord);
   const exitCode = printListing(session, read, RECORDS, text);
   if (lists.answered.some(({ Value }) => Value.IsCut)) {
     terminal.err(
@@ -206,17 +221,15 @@ async function listSums(session: Session): Promise<number> {
   refuseBeside(flags, 'by', ['limit']);
   const by = GROUPINGS.find((one) => one === flags.string('by'));
   if (by === undefined) throw new UsageError(`-by must be one of ${GROUPINGS.join(', ')}.`);
-  const sums = await readInDatacenters<CallSums>(api, flags, 'calls/sums', {
-    ...(await aimQuestion(session)),
-    by,
-  });
+  const query = { ...(await aimQuestion(session)), by };
+  const sums = await readInDatacenters<CallSums>(api, flags, 'calls/sums', query);
   const read = mapReads(sums, ({ Sums }) => Sums.map(describeSum));
   const head = [by.charAt(0).toUpperCase() + by.slice(1), ...SUM_HEAD];
   const exitCode = printListing(
     session,
     read,
     SUMS,
-    isEmpty(read) ? NOTHING : tableOf(read, head, rowOfSum),
+    isEmpty(read) ? describeNothing(session, query) : tableOf(read, head, rowOfSum),
   );
   if (sums.answered.some(({ Value }) => Value.Gaps.length > 0)) {
     terminal.err(`${GAPS_IN_SUMS} The list without -by shows them.\n`);

@@ -80,3 +80,19 @@ test('a check or a deletion never takes an allowed call for a denied one', LONG,
   await succeed('intention delete -if-exists -datacenter=clinic people:it@hub xray');
   await succeed('intention delete -if-exists app@clinic db');
 });
+
+test('the list of calls finds a call, or says where else to look', LONG, async () => {
+  for (const name of ['wiki.lab', 'xray.clinic']) {
+    expect.soft(await succeed(`calls -service=${name}`), name).toContain('guest:bob@hub');
+    expect.soft(await succeed(`calls -by=caller -service=${name}`)).toContain('guest:bob@hub');
+  }
+  for (const flag of ['-service=wiki', '-caller=guest:bob']) {
+    expect.soft(await succeed(`calls ${flag}`), flag).toContain('-datacenter=all');
+    expect.soft(await succeed(`calls -datacenter=all ${flag}`)).toContain('guest:bob@hub');
+  }
+  for (const group of ['people:it', 'people:it@hub']) {
+    const listed = await run(`calls -service=wiki.lab -caller=${group}`);
+    expect.soft(listed, group).toEqual(refusal('people:*'));
+  }
+  expect(await succeed('calls -service=wiki.lab -caller=people:*')).toContain('guest:bob@hub');
+});

@@ -3,6 +3,7 @@
 import { textOf } from '../../../base/errors/text.ts';
 import { SECOND_MS } from '../../../base/time.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
+import { ANY_PERSON } from '../../../model/calls/callers.ts';
 import {
   CallList,
   CallQuestion,
@@ -15,8 +16,10 @@ import {
 import { CallSums, GROUPINGS, sumCalls } from '../../../model/calls/sums.ts';
 import { findUnused, UnusedRights } from '../../../model/calls/unused.ts';
 import { momentOf } from '../../../model/history/times.ts';
+import { parseCaller } from '../../../model/intention/caller.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
+import { GROUP } from '../../../model/people/names.ts';
 import { isUnknownMethod } from '../../../rpc/errors.ts';
 import { CALLS_COLLECTED, CALLS_LIST } from '../../../rpc/methods/calls.ts';
 import { CATALOG_LIST_DATACENTERS } from '../../../rpc/methods/catalog.ts';
@@ -139,6 +142,16 @@ function readSince({ query }: HttpRequest, { clock }: HttpContext): number {
   return Math.max(0, Math.floor(sinceMs));
 }
 
+function readCaller({ query }: HttpRequest): string {
+  const caller = query.get('caller');
+  if (caller.startsWith(GROUP) && parseCaller(caller).Name !== ANY_PERSON) {
+    throw badRequest(
+      `a record names the person, and not their groups: ask for one person or guest, or for all as ${ANY_PERSON}`,
+    );
+  }
+  return caller;
+}
+
 async function listCalls(
   http: HttpRequest,
   context: HttpContext,
@@ -148,7 +161,7 @@ async function listCalls(
   const Question = CallQuestion.of({
     SinceMs: readSince(http, context),
     Services: query.get('service') === '' ? null : [query.get('service')],
-    Caller: query.get('caller'),
+    Caller: readCaller(http),
     OnlyOpen: query.has('open'),
     Limit,
   });
