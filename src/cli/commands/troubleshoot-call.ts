@@ -2,7 +2,7 @@
 
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { ALL_SERVICES } from '../../model/catalog/own-sidecar.ts';
+import { ALL_SERVICES, placeArgument, placeOf } from '../../model/catalog/own-sidecar.ts';
 import { problemOfCall } from '../../model/federation/declared-calls.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
@@ -142,7 +142,10 @@ async function callsOf(api: AgentApi, flags: Flags) {
     (one) =>
       one.Service !== ALL_SERVICES &&
       (As ?? one.As) === one.As &&
-      [undefined, `${one.Port}`, one.Service, targetText(one)].includes(which),
+      (which === undefined ||
+        [`${one.Port}`, placeArgument(one), placeOf(one), one.Service, targetText(one)].includes(
+          which,
+        )),
   );
   if (found.length > 0) return found;
   const called = calledName(which ?? '');

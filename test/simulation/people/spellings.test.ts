@@ -96,3 +96,10 @@ test('the list of calls finds a call, or says where else to look', LONG, async (
   }
   expect(await succeed('calls -service=wiki.lab -caller=people:*')).toContain('guest:bob@hub');
 });
+
+test('a trial call takes a port as "reach" takes and prints it', LONG, async () => {
+  await succeed('reach -as=web wiki 1161/udp');
+  for (const port of ['1161', '1161/udp', '127.0.0.1:1161/udp']) {
+    expect.soft((await run(`troubleshoot call ${port}`)).text, port).toContain('from web to wiki');
+  }
+});
