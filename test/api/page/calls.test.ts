@@ -49,6 +49,13 @@ function known(intentions: readonly Intention[] | undefined, ChecksCritical = 0)
 }
 
 const ALLOWED = [{ SourceName: 'till', DestinationName: '*', Action: 'allow' }] as const;
+const OF_PEOPLE = [
+  { SourceName: 'people:it', DestinationName: 'stock', Action: 'allow' },
+  { SourceName: 'guest:bob', DestinationName: 'stock', Action: 'deny' },
+  { SourceName: 'guest:cy', DestinationName: 'wiki', Action: 'allow' },
+  { SourceName: 'people:it', SourcePeer: 'acme', DestinationName: 'stock', Action: 'allow' },
+  { SourceName: '*', DestinationName: 'stock', Action: 'allow' },
+] as const;
 
 it.each([
   ['till@shop', 'stock@hub', known(ALLOWED), 'allowed: allowed by till → *'],
@@ -66,6 +73,9 @@ it.each([
     'allowed: allowed by till@acme → *',
   ],
   ['till@shop', `stock@${PEER_PLACE}acme`, known([]), 'unknown: acme decides'],
+  // Sidecars count all people under one name, which no intention has.
+  ['people:*@hub', 'stock@hub', known(OF_PEOPLE), 'allowed: allowed for people:it'],
+  ['people:*@hub', 'stock@hub', known(OF_PEOPLE.slice(1)), 'denied: denied for all people'],
 ])('judges %s to %s, case %#', (from, to, facts, wanted) => {
   const [arrow] = arrowsOf([call(from, to)], facts);
   expect(`${arrow?.verdict}: ${arrow?.text}`).toBe(wanted);

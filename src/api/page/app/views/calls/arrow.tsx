@@ -1,5 +1,6 @@
 /** One arrow in detail: its counts by datacenter, and for a denied call the change that allows it. */
 
+import { ANY_PERSON } from '../../../../../model/calls/callers.ts';
 import { rightToWrite } from '../../data/rights.ts';
 import { settings } from '../../data/settings.ts';
 import { Difference } from '../../editor/code.tsx';
@@ -16,7 +17,7 @@ import { planIntention } from '../intentions/plan.ts';
 import { intentionText } from '../intentions/rules.ts';
 import { KIND, useEntry, versionIn, writeIntention } from '../intentions/store.ts';
 import { CallTable } from '../services/calls.tsx';
-import type { Arrow, Verdict } from './graph.ts';
+import type { Arrow, End, Verdict } from './graph.ts';
 
 /** Fifty shops may each have a problem with the same call. The first screen has all. */
 const PROBLEMS_SHOWN = 3;
@@ -33,9 +34,14 @@ export function nameOf({ from, to }: Arrow): string {
   return `${from.id} to ${to.id}`;
 }
 
+/** Whether the caller is one service of this federation, and neither in a peer nor all people. */
+function isOwnService({ name, peer }: End): boolean {
+  return peer === '' && name !== ANY_PERSON;
+}
+
 /** The page edits only the intentions of this federation's own services. */
 export function isAllowable({ verdict, from }: Arrow): boolean {
-  return verdict === 'denied' && from.peer === '';
+  return verdict === 'denied' && isOwnService(from);
 }
 
 const close = (): void => setParameters({ call: '' });
@@ -85,7 +91,7 @@ export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
           {to.peer === '' && (
             <Button
               href={
-                from.peer === ''
+                isOwnService(from)
                   ? href(['intentions'], { from: from.name, to: to.name })
                   : href(['config', KIND, to.name])
               }
@@ -131,7 +137,7 @@ export function ArrowDialog({ arrow }: { readonly arrow: Arrow }) {
       {error !== undefined && <Failure error={error} />}
       <CallTable calls={rows} />
       {isOffered && <SameCommand of="allow-call" text={line} />}
-      {!isOffered && from.peer === '' && (
+      {!isOffered && isOwnService(from) && (
         <div class="field">
           <span class="muted">{`To try each hop, run this on a host of ${from.name} in ${caller}`}</span>
           <Command text={command('troubleshoot call', { as: from.name }, to.name)} />

@@ -1,5 +1,6 @@
 /** Intentions: which one decides, and how a change becomes a change of their config entry. */
 
+import { ANY_PERSON } from '../../../../../model/calls/callers.ts';
 import { type AccessCall, AccessIndex } from '../../../../../model/intention/access.ts';
 import {
   type Caller,
@@ -9,6 +10,7 @@ import {
   parseCaller,
 } from '../../../../../model/intention/caller.ts';
 import { misplacing, misspelling } from '../../../../../model/intention/misspellings.ts';
+import { namesPeople } from '../../../../../model/people/names.ts';
 import { type ConfigEntry, writableOf } from '../config/entry-text.ts';
 
 export type Action = 'allow' | 'deny';
@@ -148,11 +150,23 @@ export interface Decision {
 /** What the intentions say of a call. `index` is absent if the token may not read those to the service. */
 export function decisionOn(index: AccessIndex | undefined, call: AccessCall): Decision {
   if (index === undefined) return { verdict: 'unknown', text: 'intention not known' };
+  if (call.caller.Name === ANY_PERSON) return decisionOnPeople(index, call);
   const { passes, rule } = index.judgeIntentions(call);
   const by = rule ? `by ${callerText(callerOf(rule))} → ${rule.DestinationName}` : 'by default';
   if (passes === 'some') return { verdict: 'partly', text: `some requests, ${by}` };
   const verdict = passes === 'all' ? 'allowed' : 'denied';
   return { verdict, text: `${verdict} ${by}` };
+}
+
+/** Sidecars count all people of a place as one caller, which no intention names. */
+function decisionOnPeople(index: AccessIndex, { caller, service }: AccessCall): Decision {
+  const allowed = index
+    .listCallers(service.toLowerCase())
+    .filter((one) => namesPeople(one.Name) && isSameCaller(one, { ...caller, Name: one.Name }))
+    .filter((one) => index.judgeIntentions({ caller: one, service }).passes !== 'none');
+  if (allowed.length === 0) return { verdict: 'denied', text: 'denied for all people' };
+  const names = [...new Set(allowed.map(callerText))];
+  return { verdict: 'allowed', text: `allowed for ${names.join(', ')}` };
 }
 
 export function matchText({ HTTP = {} }: Permission): string {
