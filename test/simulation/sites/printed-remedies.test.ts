@@ -4,6 +4,7 @@
  */
 
 import { beforeAll, expect, test } from 'vitest';
+import { receivedRemedy, remedyText } from '../../../src/base/shell/remedy.ts';
 import { DAY_MS } from '../../../src/base/time.ts';
 import { readInvitation } from '../../../src/federation/joining/invitation.ts';
 import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
@@ -39,7 +40,14 @@ async function must(on: InvitedHost, line: string): Promise<void> {
 }
 
 async function explained(query: string): Promise<string> {
-  return (await scene.json(hub, 'GET', `/v1/federation/explain?${query}`)).id;
+  const { id, remedy, remedyParts } = await scene.json(
+    hub,
+    'GET',
+    `/v1/federation/explain?${query}`,
+  );
+  // The command and the page show only the parts.
+  expect(remedyText(receivedRemedy(remedyParts))).toBe(remedy);
+  return id;
 }
 
 test('backups that are kept nowhere else', () => cure(scene, 'backup.no-copy:hub'));

@@ -1,7 +1,7 @@
 /** `/v1/federation/explain`: walks the way between two datacenters now. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { remedyText } from '../../../base/shell/remedy.ts';
+import { sentRemedy } from '../../../base/shell/remedy.ts';
 import { found } from '../../../federation/problems/found.ts';
 import { DCSpecificRequest, QueryOptions } from '../../../model/blocks.ts';
 import {
@@ -111,11 +111,12 @@ function ofSites(
   const { id, cause, remedy } = failed
     ? found('site.link', { peer: failed.Name, hub: failed.Hub })
     : found('site.not-hub', { peer: site, hub });
+  const { Remedy, RemedyParts } = failed?.Remedy ? failed : sentRemedy(remedy);
   return Explanation.of({
     ...{ from, to, hops, hop: 'call', datacenter: failed?.Name ?? site, id },
     cause: failed?.Cause || cause,
-    remedy: failed?.Remedy || remedyText(remedy),
-    remedyParts: failed?.RemedyParts ?? [],
+    remedy: Remedy,
+    remedyParts: RemedyParts,
   });
 }
 
@@ -130,11 +131,13 @@ function ofPeering({ from, to }: Explanation, peering: Peering): Explanation {
   const hops = [{ from, to, hop: 'call', status, text }];
   if (healthy) return Explanation.of({ from, to, healthy, hops });
   const inactive = found('peering.inactive', { peer: to });
+  const { Remedy, RemedyParts } = sentRemedy(Fault ? [Fault.Remedy] : inactive.remedy);
   return Explanation.of({
     ...{ from, to, hops, hop: 'call', datacenter: from },
     id: Fault?.ID ?? inactive.id,
     cause: Fault?.Cause ?? inactive.cause,
-    remedy: Fault?.Remedy ?? remedyText(inactive.remedy),
+    remedy: Remedy,
+    remedyParts: RemedyParts,
   });
 }
 
