@@ -47,7 +47,7 @@ export async function runCommandLine(
   const kind = argumentKindOf(command);
   const outcome = parseFlags([...allFlagsOf(command), ...scopeFlags(command)], rest, kind);
   if (!outcome.ok) {
-    if (outcome.help) terminal.out(`${usage(program, command)}\n`);
+    if (outcome.help) terminal.out(`${usage(program, command, commands)}\n`);
     else terminal.err(`${flagHint(command, outcome.text)}\n${shortUsage(program, command)}\n`);
     return outcome.help ? 0 : (command.badFlagsCode ?? 1);
   }

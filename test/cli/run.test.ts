@@ -55,6 +55,14 @@ it.each([
   expect(seen[stream === 'stdout' ? 'stderr' : 'stdout']).toBe('');
 });
 
+it('lists the subcommands of a command that also runs by itself', async () => {
+  const commands = [command('people'), command('people invite'), command('members')];
+  const help = async (line: string) => (await runLine(commands, line, {})).stdout;
+  expect(await help('people -h')).toMatch(/\nSubcommands:\n\n {2}consul people invite +Does/);
+  expect(await help('people invite -h')).not.toContain('Subcommands');
+  expect(await help('members -h')).not.toContain('Subcommands');
+});
+
 it('takes `help COMMAND` for `COMMAND -h`', async () => {
   expect(await run('help kv get')).toEqual(await run('kv get -h'));
 });

@@ -1,6 +1,7 @@
 /** The help of one command, and of a group such as `kv`. */
 
 import { describeFlags, type FlagSpec } from '../../config/flag-syntax.ts';
+import { columns } from '../columns.ts';
 import type { Command, JsonForm, Twin } from '../command.ts';
 import { allFlagsOf, jsonFormsOf } from '../derived.ts';
 import type { Undo } from '../effect/foresight.ts';
@@ -20,7 +21,9 @@ const CONNECTION_FLAGS = new Set([
 
 export const JSON_TITLE = 'Output of -format=json';
 
-export function usage(program: string, command: Command): string {
+/** The subcommands among `others` are listed too. */
+export function usage(program: string, command: Command, others: readonly Command[] = []): string {
+  const subcommands = describeSubcommands(program, command, others);
   const explanation = command.explanation?.trim();
   const examples = examplesOf(program, command);
   const { own, connection } = flagsOf(command);
@@ -30,12 +33,20 @@ export function usage(program: string, command: Command): string {
     ...(explanation === undefined ? [] : [indented(explanation)]),
     ...(command.undo ? [indented(wrapped(undoText(program, command.undo)))] : []),
     ...twinsOf(program, command).map(indented),
+    ...(subcommands === '' ? [] : ['Subcommands:', indented(subcommands)]),
     ...(examples.length === 0 ? [] : ['Examples:', indented(examples.join('\n'))]),
     ...(own.length === 0 ? [] : ['Flags:', describeFlags(own)]),
     ...(jsonFormsOf(command).length === 0 ? [] : [`${JSON_TITLE}:`]),
     ...jsonFormsOf(command).map((form) => indented(formText(form))),
     ...(connection.length === 0 ? [] : ['Flags of the connection:', describeFlags(connection)]),
   ].join('\n\n');
+}
+
+function describeSubcommands(program: string, { path }: Command, all: readonly Command[]): string {
+  const below = all.filter(
+    (one) => one.path.length > path.length && path.every((word, at) => one.path[at] === word),
+  );
+  return columns(byName(below).map((one) => [[program, ...one.path].join(' '), one.synopsis]));
 }
 
 export function examplesOf(program: string, { path, examples }: Command): readonly string[] {
