@@ -269,6 +269,18 @@ describe.skipIf(!CHROMIUM)('the page of a fleet', () => {
     },
   );
 
+  test('finds a device by the name that the commands take', LONG, async () => {
+    const { page } = await open('management');
+    await visit(page, 'peers');
+    await page.keyboard.press('/');
+    await page.getByRole('combobox', { name: 'Search' }).fill(`xray.${BROKEN}`);
+    await page
+      .getByRole('option')
+      .filter({ hasText: `Service in ${BROKEN}` })
+      .click();
+    await page.getByRole('dialog', { name: `Open xray.${BROKEN}` }).waitFor();
+  });
+
   test.each(USERS)('agrees on people and guests, for the %s token', LONG, async (user) => {
     const people = await listed('people -json', user);
     expect(people?.length).toBe(user === 'management' ? 2 : undefined);

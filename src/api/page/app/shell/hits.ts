@@ -2,6 +2,7 @@
 
 import uFuzzy from '@leeoniya/ufuzzy';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { serviceOfRecord } from '../../../../model/calls/listed.ts';
 import { callerOf, callerText } from '../../../../model/intention/caller.ts';
 import { api, type Target } from '../../../../wire/http/api.ts';
 import type { KeyPage } from '../../../http/watch/protocol.ts';
@@ -13,7 +14,7 @@ import {
   type ServiceSummary,
 } from '../data/catalog.ts';
 import { call } from '../data/client.ts';
-import { useDatacenters, useEverywhere, useLive } from '../data/live.ts';
+import { useDatacenters, useEverywhere, useLive, useSites } from '../data/live.ts';
 import { isOfFederation, useOverview } from '../data/overview.ts';
 import { settings } from '../data/settings.ts';
 import type { IconName } from '../parts/icon.tsx';
@@ -116,6 +117,28 @@ function usePeers(): Kind {
   }, [rows]);
 }
 
+/** Reads only the site that ends the query, as in `xray.clinic`, since a hub may have hundreds. */
+function useDevices(query: string): Kind {
+  const named = query.slice(query.lastIndexOf('.') + 1).toLowerCase();
+  const site = useSites().find(({ Name }) => Name === named && query.includes('.'));
+  const { value } = useLive(
+    site &&
+      (api('GET /v1/internal/ui/services', { peer: site.Name, dc: site.Hub }) as Target<
+        readonly ServiceSummary[] | null
+      >),
+  );
+  return useMemo(() => {
+    const all = (value ?? [])
+      .filter(({ Kind }) => !Kind)
+      .map(({ Name }) => ({
+        title: serviceOfRecord({ Service: Name, Site: named }),
+        note: `Service in ${named}`,
+        address: () => href(['peers', named], { dc: site?.Hub ?? '', open: Name }),
+      }));
+    return { icon: 'services', plural: 'Services', list: ['peers', named], all };
+  }, [value, site]);
+}
+
 function useIntentions(): Kind {
   const { value } = useLive(api('GET /v1/connect/intentions'));
   return useMemo(() => {
@@ -182,6 +205,7 @@ function useAclObjects(): readonly Kind[] {
 export function useObjects(query: string): readonly Hit[] {
   const kinds = [
     useServices(),
+    useDevices(query),
     useNodes(),
     usePeers(),
     useIntentions(),
