@@ -6,11 +6,7 @@ import { openAuthMethod } from '../../../acl/login/open.ts';
 import { tokenName, USUAL_TOKEN_NAME } from '../../../acl/login/token-name.ts';
 import { isAuthMethodName } from '../../../acl/names.ts';
 import { goDurationText } from '../../../base/go/duration.ts';
-import {
-  type ACLAuthMethod,
-  ACLAuthMethodBatchDeleteRequest,
-  ACLAuthMethodBatchSetRequest,
-} from '../../../model/acl/acl.ts';
+import { type ACLAuthMethod, ACLAuthMethodBatchSetRequest } from '../../../model/acl/acl.ts';
 import { RpcError, type ServedMethod, serve } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
@@ -18,13 +14,14 @@ import { authMethodByName, authMethods } from '../../../state/store/index.ts';
 import { serveWrite } from '../../history/authors.ts';
 import type { Needs, WriteDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
+import { deleteAuthMethod } from './auth-method-deletion.ts';
 import { TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { written } from './policies.ts';
 
 /** Opens a stored auth method, so that it can verify tokens. */
 export type OpenMethods = (row: ACLAuthMethod) => Promise<AuthMethod>;
 
-type AuthMethodDeps = WriteDeps & Needs<'replication' | 'world'>;
+type AuthMethodDeps = WriteDeps & Needs<'replication' | 'rpc' | 'world'>;
 
 /** Opens each version of an auth method once. This is safe because rows are immutable. */
 export function openMethods(deps: LoginDeps): OpenMethods {
@@ -64,13 +61,7 @@ export function authMethodEndpoints(deps: AuthMethodDeps): readonly ServedMethod
       setAuthMethod(deps, AuthMethod),
     ),
 
-    serveWrite(deps, method.ACL_AUTH_METHOD_DELETE, async (deps, { AuthMethodName }) => {
-      if (authMethodByName(deps.store.view(), AuthMethodName).result === null) return true;
-      await deps.raftApply(COMMAND_TYPES.ACLAuthMethodDelete, ACLAuthMethodBatchDeleteRequest, {
-        AuthMethodNames: [AuthMethodName],
-      });
-      return true;
-    }),
+    serveWrite(deps, method.ACL_AUTH_METHOD_DELETE, deleteAuthMethod),
   ];
 }
 
