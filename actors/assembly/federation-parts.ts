@@ -6,6 +6,7 @@ import type { PrimaryEpoch } from '../../src/federation/charter/role.ts';
 import { aclReplicationStatus } from '../../src/federation/replication/acl-status.ts';
 import type { CopyStatus } from '../../src/federation/replication/copies.ts';
 import { configInFile } from '../../src/model/ca/provider-config.ts';
+import { listKnownOffsets } from '../../src/server/autopilot/clock-check.ts';
 import { type CaOwnerDeps, caChanges } from '../../src/server/ca/owner.ts';
 import { vaultWarnings } from '../../src/server/ca/vault/token.ts';
 import type { ReplicatedAcls, ReplicationAccess } from '../../src/server/endpoints/deps.ts';
@@ -142,8 +143,7 @@ function caOwnerSpec({ base, raft, rpc }: Lasting, copying: CaOwnerDeps['copying
     clock: world.clock,
     random: world.random,
     world: caWorld(base),
-    readClockOffsets: async () =>
-      (await readClockOffsets(base, raft, rpc)).filter((ms) => ms !== null),
+    readClockOffsets: async () => listKnownOffsets(await readClockOffsets(base, raft, rpc)),
     settings: { provider, config: configInFile(caConfig, provider) },
     token: () => replicationToken(base),
   });

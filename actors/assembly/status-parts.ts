@@ -79,7 +79,6 @@ export function listVoters(base: Foundation, raft: RaftParts): readonly ProbedSe
   }));
 }
 
-/** A server of Consul cannot tell its time, and is left out. */
 export async function readClockOffsets(
   base: Foundation,
   raft: RaftParts,
@@ -90,7 +89,7 @@ export async function readClockOffsets(
   const contacts = await Promise.all(
     others.map((voter) => probeServer(deps, voter, CLOCK_LIMIT_MS)),
   );
-  return contacts.flatMap((contact) => (contact ? (contact.clockOffsetMs ?? []) : null));
+  return contacts.map((contact) => (contact ? (contact.clockOffsetMs ?? 'untold') : 'silent'));
 }
 
 export function statusSources(

@@ -11,8 +11,12 @@ import { CLOCK_TOLERANCE_MS } from './better-leader.ts';
 /** An older survey is still used, while the voters are asked again. */
 const RECENT_MS = 10 * SECOND_MS;
 
-/** How far the clocks of the other voters are ahead; `null` for one that has not answered. */
-export type ClockOffsets = readonly (number | null)[];
+/** How far the clocks of the other voters are ahead. A server of Consul answers, but leaves its time `untold`. */
+export type ClockOffsets = readonly (number | 'untold' | 'silent')[];
+
+export function listKnownOffsets(offsets: ClockOffsets): readonly number[] {
+  return offsets.filter((one) => typeof one === 'number');
+}
 
 interface Survey {
   readonly askedAtMs: number;
@@ -33,8 +37,7 @@ export class ClockCheck {
   }
 
   async isWrong(): Promise<boolean> {
-    const offsets = await this.#findSurvey().offsets;
-    return isOutvoted(offsets.filter((ms) => ms !== null));
+    return isOutvoted(listKnownOffsets(await this.#findSurvey().offsets));
   }
 
   /**
@@ -86,10 +89,15 @@ function isOutvoted(ofOthersMs: readonly number[]): boolean {
   return !hasMajority(0) && ofOthersMs.some(hasMajority);
 }
 
-/** How far this server is ahead of the time that most voters have reached; 0 within the tolerance. */
+/**
+ * How far this server is ahead of the time that most voters have reached; 0 within the tolerance. If a majority
+ * answers but too few tell their time, the earliest known one counts.
+ */
 function findLeadMs(ofOthers: ClockOffsets): number {
-  const allMs = [0, ...ofOthers];
-  const latestFirst = allMs.filter((ms) => ms !== null).sort((a, b) => b - a);
-  const leadMs = -(latestFirst[Math.floor(allMs.length / 2)] ?? -Infinity);
+  const silent = ofOthers.filter((one) => one === 'silent').length;
+  if (silent >= (ofOthers.length + 1) / 2) return Infinity;
+  const latestFirst = [0, ...listKnownOffsets(ofOthers)].sort((a, b) => b - a);
+  const majority = Math.floor((latestFirst.length + silent) / 2) + 1;
+  const leadMs = -Math.min(...latestFirst.slice(0, majority));
   return leadMs > CLOCK_TOLERANCE_MS ? leadMs : 0;
 }

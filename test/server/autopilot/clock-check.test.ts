@@ -23,23 +23,31 @@ test.each([
   expect(await start(offsetsMs).check.isWrong()).toBe(isWrong);
 });
 
-test.each([
+test.each<[string, ClockOffsets, number]>([
   ['a lone server', [], 0],
-  ['a small difference', [-5, null], 0],
+  ['a small difference', [-5, 'silent'], 0],
   ['one other is behind', [0, -HOUR_MS], 0],
   ['the others are ahead', [HOUR_MS, HOUR_MS], 0],
   ['the others are behind', [-HOUR_MS, -2 * HOUR_MS], -HOUR_MS],
-  ['one is behind, and one is silent', [-HOUR_MS, null], -HOUR_MS],
-  ['two of five agree, and two are silent', [0, -HOUR_MS, null, null], -HOUR_MS],
-  ['most are silent', [null, null], -Infinity],
+  ['one is behind, and one is silent', [-HOUR_MS, 'silent'], -HOUR_MS],
+  ['two of five agree, and two are silent', [0, -HOUR_MS, 'silent', 'silent'], -HOUR_MS],
+  ['most are silent', ['silent', 'silent'], -Infinity],
+  ['one is of Consul, and one is silent', ['untold', 'silent'], 0],
+  ['one is of Consul, and one is behind', ['untold', -HOUR_MS], -HOUR_MS],
+  ['of five, two are of Consul and two are silent', ['untold', 'untold', 'silent', 'silent'], 0],
+  [
+    'of five, one is of Consul and three are silent',
+    ['untold', 'silent', 'silent', 'silent'],
+    -Infinity,
+  ],
 ])('the agreed time is one that most voters have reached: %s', async (_, offsetsMs, agreedMs) => {
   expect(await start(offsetsMs).check.agreedNow()).toBe(agreedMs);
 });
 
 test('silent voters are asked again for the agreed time', async () => {
-  const { host, check } = start([null, null]);
+  const { host, check } = start(['silent', 'silent']);
   expect(await check.isWrong()).toBe(false);
-  host.offsetsMs = [0, null];
+  host.offsetsMs = [0, 'silent'];
   expect([await check.agreedNow(), await check.agreedNow(), host.questions]).toEqual([0, 0, 2]);
 });
 
