@@ -131,8 +131,7 @@ export function listUnusedInvitations(reader: StoreReader): readonly Invited[] {
 export function listInvitations(reader: StoreReader, nowMs: number): readonly Invited[] {
   return listUnusedInvitations(reader).filter(
     ({ untilMs, maker }) =>
-      untilMs > nowMs &&
-      (maker === undefined || isMaker(tokenByAccessor(reader, maker.accessorId).result, maker)),
+      untilMs > nowMs && isMaker(tokenByAccessor(reader, maker.accessorId).result, maker),
   );
 }
 
@@ -152,7 +151,6 @@ export function requireInvitation({ store, clock }: WriteDeps, secret: string): 
 }
 
 async function requireMaker(deps: GuestDeps, { maker }: Invited): Promise<void> {
-  if (maker === undefined) return;
   const token = tokenByAccessor(deps.store.view(), maker.accessorId).result;
   const end = await findEndOfMaker(deps, maker, token, ['acl:write']);
   if (end === undefined) return;

@@ -88,7 +88,7 @@ export const StoredGuest = z.object({
   /** False once it was used, replaced or withdrawn. */
   isOpen: z.boolean(),
   /** The token that has made it. */
-  maker: z.exactOptional(z.object({ accessorId: z.string(), secretHash: z.string() })),
+  maker: z.object({ accessorId: z.string(), secretHash: z.string() }),
   sinceMs: z.number(),
   untilMs: z.number(),
 });
