@@ -14,8 +14,10 @@ import {
   ACLTokenSetRequest,
 } from '../../src/model/acl/rpc.ts';
 import { DCSpecificRequest, NodeSpecificRequest } from '../../src/model/blocks.ts';
+import { InviteGuestRequest } from '../../src/model/people/rpc.ts';
 import * as method from '../../src/rpc/methods/acl.ts';
 import { OPERATOR_AUTOPILOT_GET_CONFIGURATION } from '../../src/rpc/methods/operator.ts';
+import { PEOPLE_INVITE } from '../../src/rpc/methods/people.ts';
 import { RemoteTokens } from '../../src/rpc/tokens/remote-tokens.ts';
 import { createSimulation } from '../../src/world/simulated/simulation.ts';
 import { aclDatacenters, ROOT, TOKEN_TTL_MS } from '../support/acl/acl-datacenters.ts';
@@ -102,6 +104,13 @@ it('serves policies and roles to client agents, but no local tokens of the prima
 it('stores no tokens itself', async () => {
   const { create } = await datacenters();
   await expect(create({ Local: true })).rejects.toThrow('Local tokens are disabled');
+});
+
+it('invites no guest, whose line could never work', async () => {
+  const { simulation, secondary } = await datacenters();
+  const Guest = { Name: 'bob', Groups: ['it'], Reads: [], Sites: [], ForMs: 60_000 };
+  const invited = secondary.rpc.call(PEOPLE_INVITE, InviteGuestRequest.of({ Guest, Token: ROOT }));
+  await expect(simulation.settle(invited)).rejects.toThrow('Local tokens are disabled');
 });
 
 describe('without a connection to its primary', () => {

@@ -55,6 +55,8 @@ const RULES: Readonly<Record<string, (request: TokenRequest, place: Place) => De
   'ACL.BindingRuleRead': logsIn,
   'ACL.BindingRuleList': logsIn,
   'ACL.BindingRuleDelete': logsIn,
+  // The session of a guest is a local token.
+  'People.Invite': (_, { localTokens }) => (localTokens ? 'here' : refused(NO_LOCAL_TOKENS)),
 };
 
 type RoutingDeps = Needs<'replication' | 'store' | 'rpc'>;
