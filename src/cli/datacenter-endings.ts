@@ -14,13 +14,15 @@ const DOTTED = /^(?<service>[^.@/]+)\.(?<place>[\w-]+)$/;
 
 /** A sentence about the first of `names` that may have this mistake; empty if none does. */
 export async function datacenterEndingNote(
-  api: Pick<AgentApi, 'ask'>,
+  api: Pick<AgentApi, 'ask'> & Partial<Pick<AgentApi, 'datacenter'>>,
   names: readonly string[],
 ): Promise<string> {
   for (const name of names) {
     const { service, place } = DOTTED.exec(name)?.groups ?? {};
     if (service === undefined || place === undefined || namesPeople(name)) continue;
-    const known = await listAt(api, '/v1/catalog/datacenters');
+    // The place that is asked may be a site, which is not among the datacenters.
+    const isAsked = place.toLowerCase() === api.datacenter?.toLowerCase();
+    const known = isAsked ? [place.toLowerCase()] : await listAt(api, '/v1/catalog/datacenters');
     if (known?.includes(place.toLowerCase()) === false) continue;
     const instances = await listAt(api, `/v1/catalog/service/${encodeURIComponent(name)}`);
     if (instances !== null && instances.length > 0) continue;

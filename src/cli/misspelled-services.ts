@@ -16,7 +16,7 @@ import { look } from './look.ts';
 /** With this before a name, a user insists on it. */
 const INSISTING = 'default/';
 
-type Api = Pick<AgentApi, 'ask'>;
+type Api = Pick<AgentApi, 'ask'> & Partial<Pick<AgentApi, 'datacenter'>>;
 
 /** Why an intention for these two arguments would match no call; empty if no reason is known. */
 export async function mistakeIn(api: Api, names: readonly string[]): Promise<string> {

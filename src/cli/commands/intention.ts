@@ -249,11 +249,28 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
         : removeByNames(api, first, destination),
     ),
   );
-  if (!change.changed) return change;
+  if (!change.changed) {
+    if (destination !== undefined) await refuseMistake(api, first, destination);
+    return change;
+  }
   terminal.out('Intention deleted.\n');
   terminal.err(await describeEffect());
   terminal.err(await cutOffWarnings(api, intentionsOf(destination ?? '*')));
   return change;
+}
+
+/** To find nothing under a misspelled name would pass for the withdrawal of the intention that was meant. */
+async function refuseMistake(api: AgentApi, source: string, destination: string): Promise<void> {
+  const mistake = await mistakeIn(api, [source, destination]);
+  if (mistake !== '') throw new CommandError(`Nothing was deleted. ${mistake}`);
+  const { Peer } = parseCaller(source);
+  if (Peer === '' || source.startsWith('peer:')) return;
+  const datacenters = await api.read('GET /v1/catalog/datacenters');
+  // In a site, the callers of its hub do have that ending.
+  if (![Peer, api.datacenter ?? Peer].every((place) => datacenters.includes(place))) return;
+  throw new CommandError(
+    `Nothing was deleted. An intention applies to callers in all datacenters: leave out @${Peer}.`,
+  );
 }
 
 async function removeByNames(api: AgentApi, source: string, destination: string): Promise<unknown> {
