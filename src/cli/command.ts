@@ -120,6 +120,8 @@ interface Described {
   readonly everyday?: { readonly typed?: string; readonly to: string };
   /** Words that users try in place of its own. They lead to a suggestion, and run nothing. */
   readonly synonyms?: readonly string[];
+  /** Words of which one may follow its own, and means nothing more: `people list`. */
+  readonly optionalWords?: readonly string[];
   readonly twin?: Twin;
   /** The twin of its first word. Of the commands that share that word, one names it. */
   readonly groupTwin?: Twin;

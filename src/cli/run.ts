@@ -187,7 +187,12 @@ function findCommand(
     const matches = command.path.every((word, position) => args[position] === word);
     if (matches && (best === undefined || command.path.length > best.path.length)) best = command;
   }
-  return best === undefined ? undefined : { command: best, rest: args.slice(best.path.length) };
+  if (best === undefined) return undefined;
+  const rest = args.slice(best.path.length);
+  return {
+    command: best,
+    rest: best.optionalWords?.includes(rest[0] ?? '') ? rest.slice(1) : rest,
+  };
 }
 
 const HELP = new Set(['-h', '-help', '--help', 'help']);

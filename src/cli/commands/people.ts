@@ -7,7 +7,7 @@ import { counted } from '../../base/text/counted.ts';
 import { printable } from '../../base/text/printable.ts';
 import { span } from '../../base/text/time-span.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { bareName, describeLogin, GUEST, PERSON } from '../../model/people/names.ts';
+import { bareName, describeLogin, GROUP, GUEST, PERSON } from '../../model/people/names.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import type { Schemas } from '../../wire/http/api-types.ts';
 import type { Disk } from '../../world/world.ts';
@@ -57,6 +57,7 @@ export function peopleCommands(disk: Disk): readonly Command[] {
       does: 'reads secrets',
       group: 'Security',
       synonyms: ['users', 'guests'],
+      optionalWords: ['list', 'ls'],
       synopsis: 'Lists who is logged in, and the guests who are invited',
       explanation: `
 Each line is one session, with the time after which its person must log in
@@ -131,10 +132,9 @@ it there first.`,
 }
 
 async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
-  const [word = 'list'] = flags.rest;
+  const [word] = flags.rest;
   // After `people revoke ann`, a list and the exit code 0 would pass for a removal.
-  if (!['list', 'ls'].includes(word))
-    throw new UsageError(`Unknown command: people ${printable(word)}`);
+  if (word !== undefined) throw new UsageError(`Unknown command: people ${printable(word)}`);
   const read = await readInDatacenters<readonly Schemas['ListedPerson'][]>(
     api,
     flags,
@@ -162,20 +162,29 @@ function listOf(flags: Flags, name: string): string[] {
   return [...new Set(flags.list(name).flatMap((one) => one.split(',')))];
 }
 
+/** Other commands print a name with its kind, and in a site also with the hub: `guest:bob@hq`. */
+function toPlainName(typed: string, kind: typeof GUEST | typeof GROUP, hub: string): string {
+  const name = typed.startsWith(kind) ? typed.slice(kind.length) : typed;
+  return name.endsWith(`@${hub}`) ? name.slice(0, -hub.length - 1) : name;
+}
+
 async function invite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
-  const Name = requireName(flags);
+  const typed = requireName(flags);
   const ForMs = parseGoDurationMs(flags.string('for') ?? '') ?? 0;
   if (ForMs <= 0)
     throw new UsageError('Say how long the access lasts, as in -for=2h, or -for=48h for two days.');
-  const [allowed, Groups, Reads] = [
+  const [allowed, groups, Reads] = [
     listOf(flags, 'allow'),
     listOf(flags, 'group'),
     listOf(flags, 'read'),
   ];
-  if (allowed.length + Groups.length + Reads.length === 0)
+  if (allowed.length + groups.length + Reads.length === 0)
     throw new UsageError('Say what the guest may do, with -allow, -group or -read.');
   // Whatever can be refused comes before the first write.
   await fetchLoginLine(api, '');
+  const { Datacenter: hub } = await api.read('GET /v1/internal/people/hub');
+  const Name = toPlainName(typed, GUEST, hub);
+  const Groups = [...new Set(groups.map((group) => toPlainName(group, GROUP, hub)))];
   const services = await findGuestServices(api, Name, allowed);
   const Sites = listGuestSites(services);
   const guest = JSON.stringify({ Name, Groups, Reads, Sites, ForMs: Math.ceil(ForMs) });

@@ -103,3 +103,36 @@ test('a trial call takes a port as "reach" takes and prints it', LONG, async () 
     expect.soft((await run(`troubleshoot call ${port}`)).text, port).toContain('from web to wiki');
   }
 });
+
+test('a deletion under a misspelled name does not pass for a withdrawal', LONG, async () => {
+  for (const [words, hint] of [
+    ['people:it wiki.lab', 'write wiki'],
+    ['people:it wiki@lab', 'write wiki'],
+    ['people:it wiki-sidecar-proxy', 'write wiki'],
+    ['people:it@hub wiki', 'leave out @hub'],
+    ['-datacenter=clinic guest:bob@hub xray.clinic', 'write xray'],
+  ] as const) {
+    expect.soft(await run(`intention delete -if-exists ${words}`), words).toEqual(refusal(hint));
+    expect.soft((await run(`intention check ${words}`)).text, words).toContain(hint);
+  }
+  await succeed('intention create web db.lab');
+  await succeed('intention delete -if-exists web db.lab');
+  await succeed('intention delete -if-exists web default/db.lab');
+  await succeed('intention delete -if-exists web db.example');
+});
+
+test('an invitation takes a guest and a group as other commands print them', LONG, async () => {
+  await succeed('people invite -for=1h -group=people:it -allow=db guest:gus');
+  await succeed('people invite -for=1h -group=people:it@hub,it guest:hal@hub');
+  expect(await succeed('intention check guest:gus db')).toContain('Allowed');
+  expect(await succeed('people')).toMatch(/^gus +invited +it .*\nhal +invited +it /m);
+  for (const words of ['-group=it person:ann', '-group=guest:it ivy', '-group=people:it@lab ivy'])
+    expect.soft((await run(`people invite -for=1h ${words}`)).exit, words).toBe(1);
+});
+
+test('"people list" is "people", with its flags', LONG, async () => {
+  for (const word of ['list', 'ls']) {
+    const listed = JSON.parse(await succeed(`people ${word} -format=json`));
+    expect(listed).toContainEqual(expect.objectContaining({ Caller: 'guest:bob' }));
+  }
+});
