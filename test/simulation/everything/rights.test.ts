@@ -38,6 +38,10 @@ test.each(seeds([], [1]))('seed %i: nor does a restore or a forced promotion', L
   expectToHold(seed, { isLasting: false, acts: ['restore home', 'promoteByForce hub'] }),
 );
 
+test.each(seeds([], [1]))('seed %i: a former primary ends its global logins', LONG, (seed) =>
+  expectToHold(seed, { isLasting: false, acts: ['promote hub'] }),
+);
+
 test.each(seeds([], [1, 2]))('seed %i: drawn acts', LONG, (seed) =>
   expectToHold(seed, { isLasting: false, acts: [] }),
 );

@@ -1,7 +1,7 @@
 /** Grants and withdraws the access of guests, and of people who log in with an identity provider. */
 
 import { MINUTE_MS, SECOND_MS } from '../../../../src/base/time.ts';
-import { describeAuthMethod, signBearerToken } from '../../people/bearer-tokens.ts';
+import { describeAuthMethod } from '../../people/bearer-tokens.ts';
 import { targetOf } from '../calling.ts';
 import { textOfRoute } from '../checks/calls.ts';
 import { applyFleet, fleetOf, PROVIDER } from '../fleets.ts';
@@ -9,6 +9,7 @@ import { addLaptop, inviteGuest, openPort, runOnLaptop } from '../laptops.ts';
 import { exposeEnd } from '../operations/expose.ts';
 import { answerOf, insist } from '../operator.ts';
 import { type Datacenter, type Route, type Scene, Violation } from '../scene.ts';
+import { logInByJwt, logInWithoutGroup } from './logins.ts';
 import {
   addRoute,
   type Grant,
@@ -60,7 +61,8 @@ function byLogout(scene: Scene, route: Route): Right {
 
 /** Resolves with the words of the login. */
 function invite(scene: Scene, route: Route, lasting: string) {
-  const flags = [lasting, `-allow=${targetOf(route)}`];
+  const isInSite = route.to.datacenter.partner !== undefined;
+  const flags = [lasting, `-allow=${isInSite ? targetOf(route) : route.service}`];
   return inviteGuest(scene, route.from.datacenter, bareName(route), flags);
 }
 
@@ -168,18 +170,25 @@ export const grantPerson: Grant = async (scene) => {
   return way(scene, route);
 };
 
+/** A person whose only login is in no group, and so has no laptop. */
+export const grantLogin: Grant = async (scene) => {
+  const name = `joe${scene.number()}@example.com`;
+  const claimEnded = await logInWithoutGroup(scene, homeOf(scene), name);
+  const run = async (): Promise<void> => {
+    await insist(scene, scene.primary, ['people remove', '-if-exists', name]);
+    claimEnded();
+  };
+  return { text: `removes ${name}`, routes: [], endsSession: true, run };
+};
+
 async function logInAtProvider(scene: Scene, route: Route, group: string): Promise<void> {
   const { datacenter, host } = route.from;
   const name = bareName(route);
   const { text } = await answerOf(scene, datacenter, { path: '/v1/internal/people/hub' });
-  const { Addresses, Authority, NowMs } = JSON.parse(text);
-  const BearerToken = signBearerToken(name, [group], NowMs);
-  const body = JSON.stringify({ AuthMethod: PROVIDER, BearerToken });
-  const path = '/v1/acl/login';
-  const login = await answerOf(scene, datacenter, { token: '', method: 'POST', path, body });
+  const { Addresses, Authority } = JSON.parse(text);
+  const token = await logInByJwt(scene, datacenter, { method: PROVIDER, name, group });
   const hub = { datacenter: datacenter.name, addresses: Addresses, authority: Authority };
   await host.laptopFiles?.requireWritable();
-  const token = JSON.parse(login.text).SecretID;
   await host.laptopFiles?.saveSession({ hub, token, name, isGuest: false });
   await openPort(scene, route);
   route.state = 'works';

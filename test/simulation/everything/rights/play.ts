@@ -21,8 +21,10 @@ import { TRIES } from '../pairs.ts';
 import { carryOut, playAct } from '../play.ts';
 import { type Datacenter, type Route, type Scene, Violation } from '../scene.ts';
 import { ACTS, type Act, type Place, ROLES, splitAct } from './acts.ts';
+import { logInGlobally } from './logins.ts';
 import {
   grantGuest,
+  grantLogin,
   grantPerson,
   grantShortVisit,
   inviteAgain,
@@ -30,6 +32,7 @@ import {
 } from './people.ts';
 import { type Grant, homeOf, type Right } from './right.ts';
 import { grantDevice, grantPort, grantToken } from './services.ts';
+import { checkSpellings } from './spellings.ts';
 
 const DRAWN_ACTS = 2;
 /** In the other acts, no fault can excuse a right that is back for a moment. */
@@ -42,6 +45,7 @@ const GRANTS: readonly Grant[] = [
   grantToken,
   grantGuest,
   grantPerson,
+  grantLogin,
 ];
 
 export interface RightsOptions {
@@ -94,6 +98,10 @@ async function grantAll(scene: Scene): Promise<readonly Right[]> {
   const rights: Right[] = [];
   for (const grant of GRANTS) rights.push(await grant(scene));
   await untilHealed(scene);
+  await checkSpellings(
+    scene,
+    rights.flatMap(({ routes }) => routes),
+  );
   return rights;
 }
 
@@ -152,7 +160,9 @@ async function withdrawInOperation(
   };
   if (ROLES[name] === 'other') {
     await withdrawAll();
+    const withdrawGlobalLogins = await logInGlobally(scene);
     await suffer(() => operate(scene, name, place));
+    await withdrawGlobalLogins();
     return;
   }
   const withdrawn = Promise.withResolvers<void>();
