@@ -32,7 +32,7 @@ import {
   type Tunnel,
   type TunnelOwner,
 } from '../../src/federation/paths/tunnel.ts';
-import { LINK_LIMITS, STRANGERS_MAX } from '../../src/federation/sites/limits.ts';
+import { STRANGERS_MAX } from '../../src/federation/sites/limits.ts';
 import { OpenSiteTunnels } from '../../src/federation/sites/tunnels/open.ts';
 import {
   acceptSiteGateway,
@@ -384,7 +384,10 @@ export class SiteTunnels implements SitePaths {
       ...(kind === 'sibling'
         ? { protocol: SIBLING_ALPN }
         : {
-            limits: { heldBytesMax: LINK_LIMITS.unreadBytes, messageBytesMax: GREETING_BYTES_MAX },
+            limitsOf: (place) => ({
+              part: this.#open.budgetOf(place),
+              messageBytesMax: GREETING_BYTES_MAX,
+            }),
           }),
       objection: (peer) => {
         if (!this.#mayStay(kind, peer)) return 'it is not admitted';

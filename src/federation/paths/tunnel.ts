@@ -88,8 +88,8 @@ export interface TunnelOwner {
    * `afterMs`. Without this field, such a tunnel may rest from the start.
    */
   readonly resting?: { readonly afterMs: number; mayRest(tunnel: Tunnel): boolean };
-  /** Lower limits for what the other end may send. */
-  readonly limits?: Pick<TunnelOptions, 'heldBytesMax' | 'messageBytesMax'>;
+  /** Lower limits for what the other end may send, by the name that it has proved. */
+  limitsOf?(place: string): Pick<TunnelOptions, 'part' | 'messageBytesMax'>;
   /** The budget for the windows of all its tunnels. */
   readonly windows?: WindowBudget;
   /**
@@ -332,7 +332,7 @@ export class Tunnel {
       side: endpoint === undefined ? 'acceptor' : 'dialer',
       awaitsGreeting: true,
       windows: owner.windows,
-      ...owner.limits,
+      ...(proven !== undefined && owner.limitsOf?.(proven)),
       listener: {
         message: (message) => this.#message(message),
         opened: (stream, visited, use) => {

@@ -15,6 +15,7 @@ import { encodeRequest } from '../../wire/rpc/headers.ts';
 import type { LineMeter } from '../../wire/tunnel/line-meter.ts';
 import type { ResumableStreams } from '../../wire/tunnel/resumable.ts';
 import { TunnelSession } from '../../wire/tunnel/session.ts';
+import { WindowBudget } from '../../wire/tunnel/window-budget.ts';
 import { turnAway } from '../../world/join.ts';
 import { fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { ByteStream, Clock } from '../../world/world.ts';
@@ -75,8 +76,7 @@ export class SiteLink {
     this.#clock = clock;
     this.#session = new TunnelSession({
       ...{ connection, side, clock },
-      windows: resumable?.streams.windows,
-      heldBytesMax: LINK_LIMITS.unreadBytes,
+      part: new WindowBudget(LINK_LIMITS.unreadBytes, resumable?.streams.windows),
       listener: {
         message: () => this.close('the other end has sent a message of a tunnel'),
         opened: (stream, [head = ''], use) => {

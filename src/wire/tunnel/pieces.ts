@@ -92,7 +92,7 @@ export class PieceOrder {
       this.#hold(-due.length);
       this.#deliver(decodePiece(due));
     }
-    return this.#earlyBytes <= 1.1 * KEPT_MAX.bytes;
+    return this.#earlyBytes <= 1.1 * KEPT_MAX.bytes && !this.#windows.hasTooManyEarly;
   }
 
   close(): void {
@@ -102,6 +102,6 @@ export class PieceOrder {
 
   #hold(delta: number): void {
     this.#earlyBytes += delta;
-    this.#windows.countHeld(delta);
+    this.#windows.countEarly(delta);
   }
 }

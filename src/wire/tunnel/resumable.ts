@@ -30,6 +30,8 @@ export interface ResumeLimits {
   readonly heldBytes: number;
   /** The name under which several other ends share these limits. By default, each has its own. */
   readonly accountOf?: (peer: string) => string;
+  /** The part of an account whose tunnels draw on it too. By default, it gets a new one of `heldBytes`. */
+  readonly budgetOf?: (account: string) => WindowBudget;
 }
 
 export const GATEWAY_RESUMPTION: ResumeLimits = {
@@ -58,11 +60,11 @@ class OtherEnd implements ResumeAccount {
   readonly #all: Totals;
   readonly #emptied: () => void;
 
-  constructor(clock: Clock, limits: ResumeLimits, all: Totals, emptied: () => void) {
+  constructor(name: string, clock: Clock, limits: ResumeLimits, all: Totals, emptied: () => void) {
     this.clock = clock;
     this.#limits = limits;
     this.#all = all;
-    this.windows = new WindowBudget(limits.heldBytes, all.windows);
+    this.windows = limits.budgetOf?.(name) ?? new WindowBudget(limits.heldBytes, all.windows);
     this.#emptied = emptied;
   }
 
@@ -209,7 +211,9 @@ export class ResumableStreams {
     const account = this.#accountOf(named.peer);
     const end =
       this.#ends.get(account) ??
-      new OtherEnd(this.#world.clock, this.#limits, this.#all, () => this.#ends.delete(account));
+      new OtherEnd(account, this.#world.clock, this.#limits, this.#all, () =>
+        this.#ends.delete(account),
+      );
     this.#ends.set(account, end);
     const connection = new ResumableConnection(end, session, named);
     end.connections.set(named.id, connection);

@@ -62,8 +62,8 @@ export interface TunnelOptions {
   readonly listener: TunnelListener;
   /** Until `admit`, the other side may send only a short greeting, and open no stream. */
   readonly awaitsGreeting?: true;
-  /** A lower limit for the unread bytes of all streams, if the other side is not trusted. */
-  readonly heldBytesMax?: number;
+  /** The part of `windows` that an untrusted other side has, in all its sessions together. */
+  readonly part?: WindowBudget | undefined;
   /** A lower limit for one message, if the other side is not trusted. */
   readonly messageBytesMax?: number;
   /** The budget of the process, on which the windows of the streams draw. */
@@ -122,7 +122,7 @@ export class TunnelSession implements StreamCarrier {
   constructor(options: TunnelOptions) {
     const { connection, clock, side } = options;
     this.#options = options;
-    this.#windows = new WindowBudget(options.heldBytesMax ?? GATEWAY_WINDOW_BYTES, options.windows);
+    this.#windows = options.part ?? new WindowBudget(GATEWAY_WINDOW_BYTES, options.windows);
     this.local = connection.local;
     this.remote = connection.remote;
     this.#allowance = options.awaitsGreeting && GREETING_BYTES_MAX;

@@ -25,6 +25,9 @@ const WINDOW_MIN = 4 * 1024;
 const GROWTH = { share: 3 / 8, divisor: 3 } as const;
 const RESERVE = { share: 1 / 2, streams: 1024 } as const;
 
+/** For pieces behind a missing one. A site's share lets each of its eight gateways fill one tunnel. */
+const EARLY_SHARE = 5 / 16;
+
 const UNSENT_SHARE = 1 / 4;
 /** One write may take this part of what is left for unsent bytes. */
 const WRITE_SHARE = 1 / 8;
@@ -47,6 +50,7 @@ export class WindowBudget {
   #grownStreams = 0;
   #growthBytes = 0;
   #heldBytes = 0;
+  #earlyBytes = 0;
   #unsentBytes = 0;
 
   constructor(limitBytes: number, whole?: WindowBudget) {
@@ -115,6 +119,11 @@ export class WindowBudget {
     return this.#heldBytes > limitBytes;
   }
 
+  /** Whether the tunnels of this part together have more pieces waiting than they may. */
+  get hasTooManyEarly(): boolean {
+    return this.#earlyBytes > EARLY_SHARE * this.#limitBytes;
+  }
+
   countStreams(delta: number): void {
     this.#streams += delta;
     this.#whole?.countStreams(delta);
@@ -130,6 +139,12 @@ export class WindowBudget {
   countUnsent(delta: number): void {
     this.#unsentBytes += delta;
     this.#whole?.countUnsent(delta);
+  }
+
+  /** Counts pieces that wait behind a missing one, which are held bytes too. */
+  countEarly(delta: number): void {
+    this.#earlyBytes += delta;
+    this.countHeld(delta);
   }
 
   countHeld(delta: number): void {

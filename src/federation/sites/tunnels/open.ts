@@ -7,7 +7,7 @@
 import { datacenterOf } from '../../../wire/tunnel/gateway-id.ts';
 import { ResumableStreams } from '../../../wire/tunnel/resumable.ts';
 import type { StreamUse, TunnelSession } from '../../../wire/tunnel/session.ts';
-import type { WindowBudget } from '../../../wire/tunnel/window-budget.ts';
+import { WindowBudget } from '../../../wire/tunnel/window-budget.ts';
 import { turnAway } from '../../../world/join.ts';
 import { fullBucket, takeToken } from '../../../world/token-bucket.ts';
 import type { ByteStream, Clock, World } from '../../../world/world.ts';
@@ -39,6 +39,12 @@ class Account {
   /** The open connections to each other site. */
   readonly relayed = new Map<string, number>();
   turn = 0;
+  /** For its connections, and for the pieces of all its tunnels. */
+  readonly windows: WindowBudget;
+
+  constructor(whole: WindowBudget) {
+    this.windows = new WindowBudget(LINK_LIMITS.unreadBytes, whole);
+  }
 }
 
 function works({ tunnel: { session } }: Kept): boolean {
@@ -77,12 +83,17 @@ export class OpenSiteTunnels {
     this.#limited = limited;
     this.#clock = world.clock;
     this.#datacenter = datacenter;
-    const limits = { ...LINK_RESUMPTION, accountOf: datacenterOf };
+    const budgetOf = (place: string) => this.budgetOf(place);
+    const limits = { ...LINK_RESUMPTION, accountOf: datacenterOf, budgetOf };
     this.#streams = new ResumableStreams(world, limits, windows);
   }
 
   get all(): readonly Tunnel[] {
     return [...this.#accounts.values()].flatMap(({ tunnels }) => tunnels.map((one) => one.tunnel));
+  }
+
+  budgetOf(place: string): WindowBudget {
+    return this.#accountOf(place).windows;
   }
 
   kindOf({ datacenter, endpoint }: Tunnel): SiteArrival['kind'] {
@@ -253,7 +264,7 @@ export class OpenSiteTunnels {
   }
 
   #accountOf(place: string): Account {
-    const account = this.#accounts.get(place) ?? new Account();
+    const account = this.#accounts.get(place) ?? new Account(this.#streams.windows);
     this.#accounts.set(place, account);
     return account;
   }
