@@ -27,6 +27,7 @@ import { nameKey } from '../../state/store/table.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { keptService } from '../../state/store/write/service.ts';
 import { fieldReader } from '../../wire/protobuf.ts';
+import { readStrictSubject } from '../../wire/tls/pki/strict-form.ts';
 import { withoutVirtual, worstOf } from './exported.ts';
 import { LIMITS } from './limits.ts';
 import { type Instance, Names, readInstance } from './messages.ts';
@@ -34,6 +35,8 @@ import { type Instance, Names, readInstance } from './messages.ts';
 const PORT_MAX = 65_535;
 const CHECKS_MAX = 64;
 const IDENTITIES_MAX = 256;
+/** Envoy names the roots of all peers of a service in each handshake, which has room for 64 KiB of names. */
+const ROOT_NAMES_BYTES_MAX = 4 * 1024;
 /**
  * The form of a TLS server name of a peer. A proxy would reject a longer name, and with it its
  * whole configuration.
@@ -145,9 +148,22 @@ export function readBundle(PeerName: string, content: Uint8Array): TrustBundle {
   }
   const violation = RootPEMs.length === 0 ? 'there is no root' : rootsViolation(RootPEMs);
   if (violation !== null) throw new Error(violation);
+  requireUsableRoots(RootPEMs);
   if (!areMarksOfPeer(WithdrawnMarks))
     throw new Error('its withdrawn marks are malformed, or too many');
   return TrustBundle.of({ PeerName, TrustDomain, RootPEMs, WithdrawnMarks });
+}
+
+/** Throws for roots with which Envoy would fail the other callers of an exported service. */
+function requireUsableRoots(pems: readonly string[]): void {
+  let bytes = 0;
+  for (const [at, pem] of pems.entries()) {
+    const subject = readStrictSubject(pem);
+    if (subject === undefined) throw new Error(`root ${at + 1} does not have the form of RFC 5280`);
+    bytes += subject.length;
+  }
+  if (bytes > ROOT_NAMES_BYTES_MAX)
+    throw new Error(`the names of its roots have more than ${ROOT_NAMES_BYTES_MAX} bytes`);
 }
 
 /**
