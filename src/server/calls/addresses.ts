@@ -8,23 +8,33 @@
 
 import { createHash } from 'node:crypto';
 import {
+  ASKED_CALLERS_MAX,
   addressAt,
   type CallerAddress,
   offsetOf,
   PREFIX_SIZE,
   PREFIXES,
 } from '../../model/calls/addresses.ts';
-import { ANY_NAME, type CallerId, keyOfCaller } from '../../model/calls/callers.ts';
+import { ANY_NAME, type CallerId, keyOfCaller, peerOf } from '../../model/calls/callers.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
+import { maxIndex } from '../../state/store/index-rows.ts';
 import { checkedRecordsIn } from '../../state/store/read/checked-record.ts';
+import type { StoreSource } from '../../state/store/store.ts';
+import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { type Bucket, type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { RaftApply } from '../endpoints/deps.ts';
+
+/** A site or peer invents its names, and each new one costs a write that wakes the readers of all such rows. */
+const NEW_CALLERS: BucketRules = { rate: 1, burst: ASKED_CALLERS_MAX };
 
 /** The stored addresses, and those that are added to them. */
 export class AddressBook {
   readonly #byCaller = new Map<string, CallerAddress>();
   readonly #byAddress = new Map<string, CallerAddress>();
+  /** How many addresses each prefix has given, by its number. */
+  readonly #counts = new Map<number, number>();
 
   constructor(reader: StoreReader) {
     for (const one of checkedRecordsIn(reader, ROWS.callerAddresses)) this.#note(one);
@@ -34,13 +44,17 @@ export class AddressBook {
     return [...this.#byAddress.values()];
   }
 
-  find(caller: CallerId): CallerAddress | undefined {
-    return this.#byCaller.get(keyOfCaller(caller));
+  /** A caller in a full prefix has the address of its place. */
+  find(Caller: CallerId): CallerAddress | undefined {
+    const own = this.#byCaller.get(keyOfCaller(Caller));
+    const place = own ? undefined : this.#byCaller.get(keyOfCaller(placeOf(Caller)));
+    const isFull = place && this.#counts.get(numberOfPrefix(place)) === PREFIX_SIZE;
+    return isFull ? { ...place, Caller } : own;
   }
 
   /**
    * Returns the address of a caller, and stores it if it is new. That is the one in `preferred` if it is
-   * free. A caller in a full prefix gets that of its place. `undefined`: no prefix is free.
+   * free. `undefined`: no prefix is free.
    */
   async assign(
     raftApply: RaftApply,
@@ -57,7 +71,7 @@ export class AddressBook {
       : { first: 0, step: PREFIX_SIZE, size: PREFIXES };
     const wanted = preferred.find((one) => keyOfCaller(one.Caller) === keyOfCaller(Caller));
     const Address = this.#findFree(range, Caller, offsetOf(wanted?.Address ?? ''));
-    if (Address === undefined) return place && { ...place, Caller };
+    if (Address === undefined) return undefined;
     const given = { Caller, Address, IsRetired: false };
     await storeAddress(raftApply, given);
     this.#note(given);
@@ -83,9 +97,40 @@ export class AddressBook {
   }
 
   #note(one: CallerAddress): void {
+    const [key, prefix] = [keyOfCaller(one.Caller), numberOfPrefix(one)];
     this.#byAddress.set(one.Address, one);
-    if (one.IsRetired || this.find(one.Caller) !== undefined) return;
-    this.#byCaller.set(keyOfCaller(one.Caller), one);
+    this.#counts.set(prefix, (this.#counts.get(prefix) ?? 0) + 1);
+    if (!one.IsRetired && !this.#byCaller.has(key)) this.#byCaller.set(key, one);
+  }
+}
+
+/** `offsetOf` would take most of the time of reading a book. */
+function numberOfPrefix({ Address }: CallerAddress): number {
+  const [, second, third] = Address.split('.', 3);
+  return Math.floor((Number(second) * 256 + Number(third)) / (PREFIX_SIZE / 256));
+}
+
+/** Returns the function that gives the present book, and reads it again only after a write. */
+export function keepAddressBook(store: Pick<StoreSource, 'view'>): () => AddressBook {
+  let kept: { readonly version: string; readonly book: AddressBook } | undefined;
+  return () => {
+    const view = store.view();
+    const version = `${view.restores} ${maxIndex(view, systemMetadataTable.name)}`;
+    if (kept?.version !== version) kept = { version, book: new AddressBook(view) };
+    return kept.book;
+  };
+}
+
+/** Limits how fast the callers of each site or peer get new addresses. */
+export class NewCallerRates {
+  readonly #buckets = new Map<string, Bucket>();
+
+  admits(caller: CallerId, nowMs: number): boolean {
+    if (peerOf(caller) === '') return true;
+    const before = this.#buckets.get(caller.Place) ?? fullBucket(NEW_CALLERS);
+    const { bucket } = takeToken(before, NEW_CALLERS, nowMs);
+    if (bucket.tokens >= 0) this.#buckets.set(caller.Place, bucket);
+    return bucket.tokens >= 0;
   }
 }
 

@@ -12,7 +12,7 @@ import { type CallerId, isKnownKind, peerOf } from '../../model/calls/callers.ts
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import { CALLERS_ASSIGN, CALLERS_LIST } from '../../rpc/methods/callers.ts';
 import { within } from '../../world/within.ts';
-import { AddressBook, placeOf } from '../calls/addresses.ts';
+import { type AddressBook, keepAddressBook, NewCallerRates, placeOf } from '../calls/addresses.ts';
 import { storesOwnRows } from '../withdrawals/support.ts';
 import type { Needs, WriteDeps } from './deps.ts';
 import { leadingCurrent, readable } from './read.ts';
@@ -28,14 +28,16 @@ interface CallerDeps
 
 export function callerEndpoints(deps: CallerDeps): readonly ServedMethod[] {
   const assigning = new WorkQueue();
+  const readBook = keepAddressBook(deps.store);
+  const rates = new NewCallerRates();
   return [
     serve(CALLERS_LIST, async (request) => {
       await readable(deps, request);
-      return new AddressBook(deps.store.view()).all;
+      return readBook().all;
     }),
     serve(CALLERS_ASSIGN, async (request, origin) => {
       const callers = listAsked(deps, request);
-      const book = new AddressBook(deps.store.view());
+      const book = readBook();
       const known = callers.flatMap((one) => book.find(one) ?? []);
       const missing = callers.filter((one) => book.find(one) === undefined);
       if (missing.length === 0) return known;
@@ -45,8 +47,11 @@ export function callerEndpoints(deps: CallerDeps): readonly ServedMethod[] {
           if (!request.AllowStale) throw new RpcError('this server is no longer the leader');
           return await deps.rpc.call(CALLERS_ASSIGN, ofLeader, origin.signal, origin.hops);
         }
-        const preferred = await askPrimary(deps, missing);
-        return [...known, ...(await assigning.run(() => assign(deps, missing, preferred)))];
+        const admitted = missing.filter((one) => rates.admits(one, deps.clock.monotonic()));
+        if (admitted.length === 0) throw new RpcError('its place has had too many new callers');
+        const preferred = await askPrimary(deps, admitted);
+        const given = await assigning.run(() => assign(deps, readBook, admitted, preferred));
+        return [...known, ...given];
       } catch (error) {
         // The sidecar asks again for each caller that is left out, and then gets the error.
         if (known.length > 0) return known;
@@ -92,6 +97,7 @@ async function askPrimary(deps: CallerDeps, callers: readonly CallerId[]) {
 
 async function assign(
   deps: CallerDeps,
+  readBook: () => AddressBook,
   callers: readonly CallerId[],
   preferred: readonly CallerAddress[],
 ): Promise<readonly CallerAddress[]> {
@@ -99,7 +105,7 @@ async function assign(
     throw new RpcError(`${deps.datacenter} cannot store addresses beside servers of Consul 1.8`);
   }
   await leadingCurrent(deps);
-  const book = new AddressBook(deps.store.view());
+  const book = readBook();
   const given: CallerAddress[] = [];
   for (const caller of callers) {
     const one = await book.assign(deps.raftApply, caller, preferred);

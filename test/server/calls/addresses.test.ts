@@ -3,8 +3,14 @@
 import { expect, test } from 'vitest';
 import { PREFIX_SIZE, prefixOf } from '../../../src/model/calls/addresses.ts';
 import type { CallerId } from '../../../src/model/calls/callers.ts';
-import { AddressBook, placeOf } from '../../../src/server/calls/addresses.ts';
+import {
+  AddressBook,
+  keepAddressBook,
+  NewCallerRates,
+  placeOf,
+} from '../../../src/server/calls/addresses.ts';
 import { Store } from '../../../src/state/store/store.ts';
+import { Datacenter } from '../shares/datacenter.ts';
 
 const written = async () => {};
 const emptyBook = () => new AddressBook(new Store().view());
@@ -50,4 +56,22 @@ test("the primary's choice is taken, unless another caller has that address here
   const [first, second] = [caller('till', 'east'), caller('till', 'west')];
   expect((await book.assign(written, first, choose(first)))?.Address).toBe('127.64.8.7');
   expect((await book.assign(written, second, choose(second)))?.Address).toBe('127.64.12.7');
+});
+
+test('a server reads its book again only after a write', async () => {
+  const { store, raftApply } = new Datacenter('hub');
+  const readBook = keepAddressBook(store);
+  expect(readBook()).toBe(readBook());
+  const given = await new AddressBook(store.view()).assign(raftApply, caller('till'), []);
+  expect(readBook().find(caller('till'))).toEqual(given);
+});
+
+test('a site that invents names gets few addresses, and takes none from others', () => {
+  const rates = new NewCallerRates();
+  const countAdmitted = (place: string, nowMs: number) =>
+    Array.from({ length: 1_200 }, (_, at) => caller(`n${at}`, place)).filter((one) =>
+      rates.admits(one, nowMs),
+    ).length;
+  expect([countAdmitted('peer:kiosk', 0), countAdmitted('peer:kiosk', 10_000)]).toEqual([256, 10]);
+  expect([countAdmitted('peer:plant', 0), countAdmitted('east', 0)]).toEqual([256, 1_200]);
 });
