@@ -11,7 +11,7 @@ import { writeRecord } from '../../state/fsm/write-row.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn } from '../../state/store/read/checked-record.ts';
-import { peeringByName, trustBundles } from '../../state/store/read/peering.ts';
+import { peeringByName, trustBundleByName, trustBundles } from '../../state/store/read/peering.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { charterIn } from '../charter/charter.ts';
 import { digestOf } from '../members/digest.ts';
@@ -40,9 +40,13 @@ export function isLinked(peering: Peering | undefined): boolean {
 /** The key in `Meta` of the peering with a site of another hub that has the trust domain which this hub has named. */
 export const CONFIRMED_DOMAIN_META = 'mobius-site-domain';
 
-/** The trust domain that a peer has here; '' until its roots have arrived. */
-export function readPeerDomain(reader: StoreReader, name: string): string {
-  return trustBundles(reader).result.find(({ PeerName }) => PeerName === name)?.TrustDomain ?? '';
+/** The trust domain that a site has here; '' until its own roots have arrived, and not those of a former one. */
+export function readSiteDomain(
+  reader: StoreReader,
+  { name, key }: Pick<Site, 'name' | 'key'>,
+): string {
+  const isOwn = peeringByName(reader, name)?.Meta?.[LINKED_META] === markOf(key);
+  return (isOwn && trustBundleByName(reader, name)?.TrustDomain) || '';
 }
 
 /**

@@ -18,7 +18,7 @@ import { MINUTE_MS } from '../../base/time.ts';
 import {
   CONFIRMED_DOMAIN_META,
   markOf,
-  readPeerDomain,
+  readSiteDomain,
   siteNamed,
 } from '../../federation/sites/records.ts';
 import { randomUuid } from '../../model/uuid.ts';
@@ -47,7 +47,7 @@ export function openFarStream(
   site: { readonly name: string; readonly key: string },
   datacenter: string,
 ): ByteStream | Error {
-  const Domain = readPeerDomain(deps.store.view(), site.name);
+  const Domain = readSiteDomain(deps.store.view(), site);
   if (Domain === '') return new Error('the site has not told its hub its trust domain');
   const Session = randomUuid(deps.random);
   const over = new WaitController();

@@ -14,6 +14,7 @@
 
 import { sameValue } from '../../base/same-value.ts';
 import { printable } from '../../base/text/printable.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { charterIn } from '../../federation/charter/charter.ts';
 import { FEDERATION_META, wanAddress } from '../../federation/gateway-addresses.ts';
 import { trustedAuthorities } from '../../federation/joining/access.ts';
@@ -33,7 +34,7 @@ import { onlyDialsOut } from '../../federation/sites/places.ts';
 import {
   DATACENTER_MARK,
   markOf,
-  readPeerDomain,
+  readSiteDomain,
   type Site,
   siteNamed,
   sitesIn,
@@ -50,10 +51,12 @@ import { SITE_REPORT } from '../../rpc/methods/sites.ts';
 import { serveConversation } from '../../rpc/server/conversation.ts';
 import { RpcRegistry } from '../../rpc/server/registry.ts';
 import { RequestRoom } from '../../rpc/server/request-room.ts';
+import { peeringByName } from '../../state/store/read/peering.ts';
 import { configEntries, federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { turnAway } from '../../world/join.ts';
 import { pause } from '../../world/pause.ts';
+import { sharedWait } from '../../world/shared-wait.ts';
 import { type BucketRules, fullBucket, takeToken } from '../../world/token-bucket.ts';
 import type { ByteStream } from '../../world/world.ts';
 import { excerpt } from '../peering/faults.ts';
@@ -69,6 +72,8 @@ const REPORTS: BucketRules = { rate: 1, burst: 10 };
 const ROOM_BYTES = 8 * 1024 * 1024;
 /** The bytes of requests that have arrived only in part, or wait for their turn. */
 const PARTIAL_BYTES_MAX = 8 * 1024 * 1024;
+/** The first report of a site overtakes its roots, and waits so long for them. */
+const DOMAIN_MS = 5 * SECOND_MS;
 const PROBLEMS_MAX = 3;
 const WANTED_MAX = 256;
 /** A site that accepts any other can have all sites of its hub as partners. */
@@ -115,10 +120,16 @@ export class HubEnd implements SiteLinkServer {
     this.#site = site;
     this.#key = key;
     this.#peerings = new PeeringStreams(deps, address);
+    const awaitsRoots = (): boolean =>
+      peeringByName(deps.store.view(), site) !== undefined &&
+      readSiteDomain(deps.store.view(), { name: site, key }) === '';
+    const untilRoots = sharedWait(deps.clock, () => !awaitsRoots(), DOMAIN_MS);
     const report = serve(SITE_REPORT, async (sent) => {
       const { bucket } = takeToken(this.#reports, REPORTS, deps.clock.monotonic());
       if (bucket.tokens < 0) throw new RpcError('the site reports too often');
       this.#reports = bucket;
+      // Partners that learn of a site without its trust domain refuse it until their next news.
+      if (sent.Wanted.length > 0 && awaitsRoots()) await untilRoots();
       if (sent.Details) this.#details = { ofSite: checkedDetails(site, sent.Details) };
       const told = cutToSize(sent, this.#details?.ofSite ?? null);
       const asking = { Wanted: told.Wanted, Known: sent.Known.slice(0, KNOWN_MAX).map(excerpt) };
@@ -342,7 +353,7 @@ function findPartners(
     return {
       Name,
       Key,
-      Domain: links.get(site)?.link?.protocol === 1 ? '' : readPeerDomain(reader, Name),
+      Domain: links.get(site)?.link?.protocol === 1 ? '' : readSiteDomain(reader, other),
     };
   });
 }

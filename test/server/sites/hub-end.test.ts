@@ -214,6 +214,13 @@ describe('the partners in the answer', () => {
     expect(Partners).toEqual([{ ...partner('plant'), Domain: 'plant.consul' }]);
   });
 
+  test('do not have the trust domain of a former site of their name', async () => {
+    const { hub, report } = hubEnd();
+    hub.end('plant', wanting('shop'));
+    await hub.peering('plant', markOf('a former key'));
+    expect((await report({ Wanted: ['plant'] })).Partners).toEqual([partner('plant')]);
+  });
+
   test('are the sites of this hub that want each other', async () => {
     const { hub, report } = hubEnd();
     const Wanted = ['far', 'kiosk', 'old', 'other', 'plant', 'shop'];

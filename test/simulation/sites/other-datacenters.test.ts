@@ -76,3 +76,16 @@ test.each([
     );
   },
 );
+
+test('a site that has just joined is called by another within seconds', {
+  timeout: 600_000,
+}, async () => {
+  const fleet = await FleetScene.start(1, []);
+  const { scene } = fleet;
+  const kiosk = await fleet.openShop('kiosk', 'reach "xray.plant" { as = "till", port = 15001 }');
+  const plant = await fleet.openShop('plant', 'expose "xray" { to = 443, allow = ["till@kiosk"] }');
+  await scene.serve(plant, 443);
+  const beganMs = scene.simulation.nowMs;
+  await scene.reaches(kiosk, 15_001, plant);
+  expect(scene.simulation.nowMs - beganMs).toBeLessThan(10 * SECOND_MS);
+});

@@ -55,6 +55,14 @@ export function trustBundles(reader: StoreReader): Indexed<readonly TrustBundle[
   return { index: maxIndex(reader, trustBundlesTable.name, peeringsTable.name), result };
 }
 
+export function trustBundleByName(reader: StoreReader, name: string): TrustBundle | undefined {
+  const [row, peering] = [
+    reader.first(trustBundlesTable, nameKey(name)),
+    peeringByName(reader, name),
+  ];
+  return row && peering && isLive(peering) ? bundleOf(row) : undefined;
+}
+
 /** Empty while the mesh has no certificate authority. */
 export function trustDomainIn(reader: StoreReader): string {
   const id = caConfiguration(reader).result?.ClusterID ?? '';
