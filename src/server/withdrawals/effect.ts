@@ -7,6 +7,7 @@
 
 import { SECOND_MS } from '../../base/time.ts';
 import type { CopyKind, CopyStatus } from '../../federation/replication/copies.ts';
+import { LINK_LIMITS } from '../../federation/sites/limits.ts';
 import { sitesOf } from '../../federation/sites/places.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
@@ -149,8 +150,9 @@ function askSites(deps: EffectDeps, awaited: Awaited): Promise<readonly PlaceEff
           signal,
         );
         if (answer.Body.length > SITE_ANSWER_BYTES_MAX) throw new Error('the answer is too long');
-        // A site speaks only for itself.
-        const { EndedCalls, Unheard } = decode(PlaceEffect, answer.Body);
+        // A site speaks only for itself, and of no more calls than a gateway carries for it.
+        const { EndedCalls: claimed, Unheard } = decode(PlaceEffect, answer.Body);
+        const EndedCalls = Math.min(claimed, LINK_LIMITS.streams);
         return { EndedCalls, Marks: [], Unheard: Unheard.includes(Site) ? [Site] : [] };
       }),
     ),
