@@ -8,6 +8,7 @@ import type { Foundation } from './foundation.ts';
 import { openServerHistory } from './history-parts.ts';
 
 export { ownHost } from '../../src/federation/paths/own-host.ts';
+export { findPermitObstacle } from '../../src/server/members/clearing.ts';
 export { watchFollowedLists } from '../../src/server/sites/followed-lists.ts';
 export { ownGatewaySpec } from '../gateway/own-gateway.ts';
 export { refuseLogOfConsul } from '../raft/foreign-log.ts';

@@ -10,6 +10,7 @@ import {
   emptyFileReason,
   keptByEmptyFile,
   planPortChanges,
+  postponeOpenings,
 } from '../../src/mesh/own/port-changes.ts';
 import { registeredSidecars } from '../../src/mesh/own/registrations.ts';
 import type { UnmetPort } from '../../src/model/federation/overview.ts';
@@ -51,12 +52,16 @@ export function declaredPortsSpec(
         lists = found.lists;
         const addresses = base.world.network.interfaces().map(({ address }) => address);
         const follower = { datacenter: base.plan.datacenter, addresses };
-        const changes = planPortChanges(
+        const planned = planPortChanges(
           input,
           lists,
           registeredSidecars(base.views.local),
           follower,
         );
+        const place = { Datacenter: base.plan.datacenter, Node: base.plan.node.name };
+        const obstacle =
+          planned.open.length > 0 && store && serverCode().findPermitObstacle(store.view(), place);
+        const changes = obstacle ? postponeOpenings(planned, obstacle) : planned;
         const client = ownApiClient(api, chooseToken(base));
         return changePorts({ client, datacenter: base.plan.datacenter, log, signal }, changes);
       }),

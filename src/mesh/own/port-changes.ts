@@ -264,6 +264,11 @@ export function planPortChanges(
   return { close, open, unmet };
 }
 
+export function postponeOpenings({ close, open, unmet }: PortChanges, reason: string): PortChanges {
+  const waiting = open.map((sidecar) => describeUnmet('open', sidecar, reason));
+  return { close, open: [], unmet: [...unmet, ...waiting] };
+}
+
 /** Open calls to a DNS name have gone to addresses that only the former offers are known to cover. */
 function mayHaveLeftOffers({ Host, Port, Offers }: OwnSidecar, wanted: DeclaredSidecar): boolean {
   const offers = splitOffers(wanted.Offers);

@@ -5,7 +5,13 @@
  */
 
 import { holderOf } from '../../federation/members/holders.ts';
-import { deleteMember, expulsionsIn, keyOf, memberIn } from '../../federation/members/records.ts';
+import {
+  deleteMember,
+  expulsionsIn,
+  isByRestore,
+  keyOf,
+  memberIn,
+} from '../../federation/members/records.ts';
 import { retireSecrets } from '../../federation/withdrawals/secrets.ts';
 import type { ACLToken } from '../../model/acl/acl.ts';
 import { ACLPolicyBatchDeleteRequest, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
@@ -17,7 +23,7 @@ import type { Expulsion } from '../../model/federation/membership.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { nodeByName } from '../../state/store/index.ts';
 import { policyById, tokenByAccessor } from '../../state/store/read/acl.ts';
-import type { StoreReader } from '../../state/store/view.ts';
+import type { StoreReader, StoreView } from '../../state/store/view.ts';
 import { type InvitationRecord, storedInvitations, storeInvitation } from '../joining/records.ts';
 import { endBlockGrants } from './blocks.ts';
 import type { MembersDeps } from './deps.ts';
@@ -140,6 +146,22 @@ function accessOf({ store, role }: MembersDeps, expulsion: Expulsion) {
     return role.isPrimary && policy !== null && isMadeFor(expulsion, policy);
   });
   return { tokens, PolicyIDs };
+}
+
+/**
+ * Why a server should not ask for permits yet. When the primary hears of a restore, it ends those of the
+ * lost servers, and with them all that a new host of such a name has set up meanwhile.
+ */
+export function findPermitObstacle(view: StoreView, { Datacenter, Node }: Place) {
+  if (view.appliedIndex === 0) return 'this server has not got the data of its datacenter yet';
+  const isPending = expulsionsIn(view).some(
+    (one) =>
+      one.Datacenter === Datacenter &&
+      one.Node === Node.toLowerCase() &&
+      isByRestore(one) &&
+      one.Policies.some((id) => policyById(view, id).result !== null),
+  );
+  return isPending ? `the primary has not yet ended the permits of the lost ${Node}` : undefined;
 }
 
 async function clearAccess(deps: MembersDeps, expulsion: Expulsion): Promise<void> {
