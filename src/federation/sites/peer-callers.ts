@@ -124,10 +124,11 @@ export interface Allowing {
  */
 export function allowingOf(
   { Datacenter, Node }: HostUse,
-  { IsBlock, IsDevice }: ExposeKind,
+  { IsBlock, DeviceOrigin }: ExposeKind,
 ): Allowing {
   if (!IsBlock) return { owner: COMMAND_OWNER };
-  return { owner: blockOwner(Datacenter, Node), isWholeList: true, isOfAllHosts: IsDevice };
+  const isOfAllHosts = DeviceOrigin !== '';
+  return { owner: blockOwner(Datacenter, Node), isWholeList: true, isOfAllHosts };
 }
 
 /** Writes the missing intentions for `callers`, in one write. None that says something else is replaced. */

@@ -141,7 +141,7 @@ export async function sidecarAccess(
   host: Host,
   { token, may, isAgent }: SidecarCaller,
   service: string,
-  list: AllowList = { callers: [], kind: { IsBlock: false, IsDevice: false } },
+  list: AllowList = { callers: [], kind: { IsBlock: false, DeviceOrigin: '' } },
 ): Promise<HostToken> {
   const { callers, kind } = list;
   const Use = useOf(host, service);

@@ -28,10 +28,10 @@ export type PermitRequest = TypeOf<typeof PermitRequest>;
 
 /**
  * A permit for `expose`, which owns the intentions of `Allow`: a block if `IsBlock`, else the command.
- * The block of a device comes from the fleet's file.
+ * The block of a device comes from the fleet's file, and `DeviceOrigin` names the list that its host has read.
  */
-export const ExposeRequest = struct({ ...PermitRequest.fields, IsBlock: bool, IsDevice: bool });
-export type ExposeKind = Pick<TypeOf<typeof ExposeRequest>, 'IsBlock' | 'IsDevice'>;
+export const ExposeRequest = struct({ ...PermitRequest.fields, IsBlock: bool, DeviceOrigin: str });
+export type ExposeKind = Pick<TypeOf<typeof ExposeRequest>, 'IsBlock' | 'DeviceOrigin'>;
 
 /** `Owners` are named as in `model/intention/owners.ts`. */
 export const DisownRequest = struct({

@@ -61,6 +61,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import { serveWrite } from '../history/authors.ts';
 import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
 import type { JoinDeps } from '../joining/host.ts';
+import { isCurrentDevice } from '../sites/followed-lists.ts';
 import { readable } from './read.ts';
 import { storedEntries } from './stored-entries.ts';
 
@@ -74,8 +75,16 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
       return change();
     });
   };
-  const grant = async (deps: JoinDeps, request: PermitRequest, allowing: Allowing) => {
-    const made = await oneAtATime(() => permit(deps, request, allowing));
+  const grant = async (
+    deps: JoinDeps,
+    request: PermitRequest,
+    allowing: Allowing,
+    deviceOrigin = '',
+  ) => {
+    const made = await oneAtATime(() => {
+      refuseOutdatedDevice(deps, request.Use, deviceOrigin);
+      return permit(deps, request, allowing);
+    });
     // Each datacenter has its own peers and exports. A slow one must not hold up other permits.
     const { Use, Allow, Token } = request;
     if (Use.Datacenter !== deps.datacenter)
@@ -85,7 +94,7 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
   return [
     serveWrite(deps, HOST_PERMIT, (deps, request) => grant(deps, request, {})),
     serveWrite(deps, HOST_EXPOSE, (deps, request) =>
-      grant(deps, request, allowingOf(request.Use, request)),
+      grant(deps, request, allowingOf(request.Use, request), request.DeviceOrigin),
     ),
     serveWrite(deps, HOST_DISOWN, (deps, { Use, Owners }) =>
       oneAtATime(() => disownCallers(storedEntries(deps), Use.Service, Owners)),
@@ -93,6 +102,13 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
     serveWrite(deps, HOST_REVOKE, (deps, { Use }) => oneAtATime(() => revoke(deps, Use))),
     serve(HOST_TOKEN, (request) => ownToken(deps, request)),
   ];
+}
+
+/** A host reads the list from its own store, which lags after a start and while its disk is full. */
+function refuseOutdatedDevice({ store, datacenter }: JoinDeps, use: HostUse, origin: string): void {
+  if (origin === '' || use.Datacenter !== datacenter) return;
+  if (!isCurrentDevice(store.view(), use.Service, origin))
+    throw new RpcError(`${use.Node} does not have the latest list of its group yet`);
 }
 
 /** Names of nodes may have characters that those of policies may not. */

@@ -4,8 +4,9 @@ import { textOf } from '../../base/errors/text.ts';
 import { readInventory, readKeyText } from '../../federation/sites/fleet.ts';
 import { hubIn } from '../../federation/sites/records.ts';
 import { listStrayCallers } from '../../federation/sites/stray-callers.ts';
-import { followedGroup, ORIGIN_META } from '../../model/catalog/own-sidecar.ts';
+import { followedGroup, followOrigin, ORIGIN_META } from '../../model/catalog/own-sidecar.ts';
 import type { FollowedList } from '../../model/fleet/declared-ports.ts';
+import { digestCallers } from '../../model/fleet/devices.ts';
 import { isAppliedList } from '../../model/fleet/digests.ts';
 import { INVENTORY_KEY, parseGroupList, portListKey } from '../../model/fleet/keys.ts';
 import { serviceRows } from '../../state/store/read/catalog.ts';
@@ -58,6 +59,16 @@ function readList(reader: StoreReader, group: string): FollowedList {
   return isAppliedList(inventory, group, list)
     ? followed
     : { group, error: `"mobius apply" has not written the list in the key ${key}` };
+}
+
+/** Whether the stored list gives this device the callers whose digest `origin` has. */
+export function isCurrentDevice(reader: StoreReader, service: string, origin: string): boolean {
+  const group = followedGroup(origin);
+  const devices = parseGroupList(readKeyText(reader, portListKey(group)) ?? '')?.Devices ?? [];
+  return devices.some(
+    ({ Service, Allow }) =>
+      Service === service && followOrigin(group, digestCallers(Allow)) === origin,
+  );
 }
 
 /** Reads the lists, and calls `changed` once when they may differ, unless `cancel` is called first. */

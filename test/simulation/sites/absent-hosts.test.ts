@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
-import type { InvitedHost } from '../../support/federation/invited-hosts.ts';
+import { InvitedHost } from '../../support/federation/invited-hosts.ts';
 import { plainBackup, restoreInto } from '../../support/federation/restored.ts';
 import { once } from '../../support/store/store-harness.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
@@ -22,11 +22,13 @@ group "clinics" {
 const block = (...callers: readonly string[]) =>
   `expose "db" { to = 5432, allow = ${JSON.stringify(callers)} }`;
 
+async function listCallers(scene: SiteScene, at: InvitedHost): Promise<readonly string[]> {
+  const all = await scene.own<{ SourceName: string }[]>(at, 'GET', '/v1/connect/intentions');
+  return all.map(({ SourceName }) => SourceName).sort();
+}
+
 function awaitCallers(scene: SiteScene, at: InvitedHost, names: readonly string[]) {
-  return scene.eventually(async () => {
-    const all = await scene.own<{ SourceName: string }[]>(at, 'GET', '/v1/connect/intentions');
-    expect(all.map(({ SourceName }) => SourceName).sort()).toEqual(names);
-  });
+  return scene.eventually(async () => expect(await listCallers(scene, at)).toEqual(names));
 }
 
 /** Backs `lost` up, switches it off, and prepares `spare` under its own name. */
@@ -89,6 +91,46 @@ test('a device loses a caller although a host that follows its group is off', LO
   second.crash();
   await fleet.apply(file('nurse@hub'));
   await awaitCallers(scene, clinic, ['nurse']);
+});
+
+test('a host with an outdated list changes no caller of a device', LONG, async () => {
+  const fleet = await FleetScene.start(2, []);
+  const { scene } = fleet;
+  const clinic = await fleet.openShop('clinic', FOLLOW);
+  const second = declarePorts(scene.host('second', 'dials out'), '');
+  const token = await scene.tokenOf(clinic);
+  for (const host of [second, scene.host('third', 'dials out')])
+    await host.join(await clinic.invite(token, `kind=server&name=${host.name}`));
+  await fleet.apply(file('admin@hub', 'nurse@hub'));
+  await scene.simulation.run(20 * SECOND_MS);
+  const { disk } = second.host;
+  disk.settings = { ...disk.settings, capacityBytes: 1 };
+  await fleet.apply(file('doctor@hub', 'nurse@hub'));
+  await awaitCallers(scene, clinic, ['doctor', 'nurse']);
+  await scene.run(declarePorts(second, FOLLOW), 'reload', token);
+  await scene.simulation.run(5 * SECOND_MS);
+  expect(await listCallers(scene, clinic)).toEqual(['doctor', 'nurse']);
+});
+
+test('a host that takes the name of a lost one at once keeps its callers', LONG, async () => {
+  const { scene, hub } = await FleetScene.start(3, []);
+  const west = await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+  await scene.simulation.settle(west.files.write('managementToken', scene.token));
+  west.crash();
+  await declarePorts(west, block('till')).start();
+  await awaitCallers(scene, hub, ['till']);
+  await scene.simulation.run(10 * SECOND_MS);
+  const spare = scene.host('spare', 'gateway');
+  await replace(scene, 'west', west, spare);
+  await spare.start();
+  const heir = new InvitedHost(scene.simulation, 'west-1', '10.1.0.99', 'gateway', 'heir');
+  await scene.eventually(async () =>
+    declarePorts(heir, block('till')).join(
+      await spare.invite(scene.token, 'kind=server&name=west-1'),
+    ),
+  );
+  await scene.simulation.run(40 * SECOND_MS);
+  expect(await listCallers(scene, hub)).toEqual(['till']);
 });
 
 test.each(['hub', 'west'])(

@@ -250,7 +250,10 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
   }
-  const kind = { IsBlock: body.Origin !== '', IsDevice: followedGroup(body.Origin) !== '' };
+  const kind = {
+    IsBlock: body.Origin !== '',
+    DeviceOrigin: followedGroup(body.Origin) && body.Origin,
+  };
   const allowed = { callers: Allow, kind };
   const access = await sidecarAccess(onBehalfOf(http, context), caller, Service, allowed).catch(
     withStatus,
