@@ -240,12 +240,13 @@ const TABLE = {
       simulation/backups/`,
     names: `backup restore genuine-backups hub-restore stolen-server`,
     sample: 'simulation/backups/backup-stores',
+    also: 'simulation/withdrawals/behind.test.ts',
   },
   sites: {
     paths: `sites/ federation/sites/ server/sites/ simulation/sites/ simulation/idle/ cli/fleet/ config/fleet/ model/fleet/ cli/commands/apply`,
     names: `site federation-sites untrusted-sites lying-site fleet shops`,
     sample: 'simulation/sites/sites.',
-    also: 'simulation/everything/pairs.test.ts',
+    also: 'simulation/everything/pairs.test.ts simulation/withdrawals/behind.test.ts',
   },
   shares: {
     paths: `server/shares/ model/kv/key-share simulation/shares/`,

@@ -6,12 +6,18 @@
 import { describe, expect, test } from 'vitest';
 import { DAY_MS } from '../../../src/base/time.ts';
 import { seeds } from '../../support/seeds.ts';
-import { useRepeatableSignatures } from '../../support/world/repeatable.ts';
+import {
+  useRepeatableSignatures,
+  useSynchronousAge,
+  useSynchronousZlib,
+} from '../../support/world/repeatable.ts';
 import { Scene } from '../everything/scene.ts';
 import { SimulatedStage } from '../everything/simulated/stage.ts';
 import { playSituation, SITUATIONS, type Situation } from './situations.ts';
 
 useRepeatableSignatures();
+useSynchronousZlib();
+useSynchronousAge();
 
 async function expectToPass(seed: number, situation: Situation): Promise<void> {
   const stage = new SimulatedStage(seed);

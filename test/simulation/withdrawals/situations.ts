@@ -8,11 +8,21 @@ import { SHARED_RENEWAL_MS } from '../../../src/mesh/proxy/upstream.ts';
 import type { Use } from '../../../src/model/rights.ts';
 import { WITHDRAWN_MS } from '../everything/checks/withdrawn.ts';
 import type { Node } from '../everything/node.ts';
+import { backUpNow, sendCopies } from '../everything/operations/back-up.ts';
 import { addDatacenter, addNode, found } from '../everything/operations/join.ts';
+import { loseAndRestore } from '../everything/operations/restore.ts';
 import { answerOf, ask, insist } from '../everything/operator.ts';
 import { type Datacenter, type Scene, Violation } from '../everything/scene.ts';
 import type { Undo } from '../everything/stage.ts';
-import { addClient, expose, firstServer, type Holder, reach } from './setting.ts';
+import {
+  addClient,
+  expose,
+  firstServer,
+  type Holder,
+  reach,
+  type Service,
+  startProgram,
+} from './setting.ts';
 import { USES } from './uses.ts';
 import { tokenHolder } from './ways.ts';
 
@@ -24,6 +34,8 @@ const PLAYS = {
   'hung-follower': hungFollower,
   'full-secondary': fullSecondary,
   'lagging-secondary': laggingSecondary,
+  'absent-follower': absentFollower,
+  'restored-server': restoredServer,
   'cut-off-client': (scene) => cutOffClient(scene, false),
   'hour-of-client': (scene) => cutOffClient(scene, true),
   'cut-off-spoke': (scene) => withoutLine(scene, 'spoke', 4 * MINUTE_MS),
@@ -228,6 +240,72 @@ async function applyInMemory(scene: Scene, writer: Node, stuck: Node, breakDisk:
   await untilWorking(scene, [newCall]);
   await demand('fail', 'After the repair', withdrawn.slice(1));
   await demand('work', 'After the repair', kept);
+}
+
+async function reloadWith(scene: Scene, node: Node, blocks: object): Promise<void> {
+  const settings = JSON.stringify({ ...scene.stage.settings, ...blocks });
+  await node.host.files.write(`${node.host.home}/settings.json`, settings);
+  await insist(scene, node, ['reload']);
+}
+
+/** Two callers at the hub use a service of a site, and `allow` then names only the second. */
+async function withdrawOneOfTwo(
+  scene: Scene,
+  service: Service,
+  allow: (callers: readonly string[]) => Promise<unknown>,
+): Promise<void> {
+  const [node, { token }] = [firstServer(scene.primary), scene.primary];
+  const callAs = async (name: string) =>
+    probe(scene, await reach(scene, { name, node, service, token }), 'new call');
+  const [withdrawn, kept] = [await callAs('till'), await callAs('scale')];
+  await allow(['scale@east']);
+  await scene.stage.pause(WITHDRAWN_MS);
+  await demand('fail', 'Five seconds after the withdrawal', [withdrawn]);
+  await demand('work', 'After the withdrawal of another caller', [kept]);
+}
+
+/** Two hosts of a site offer a device, and one of them is off when a caller leaves the fleet's file. */
+async function absentFollower(scene: Scene): Promise<void> {
+  const [hub, site] = [firstServer(scene.primary), await addDatacenter(scene, 'site')];
+  for (let more = 0; more < 2; more += 1) await addNode(scene, site, 'server');
+  const [staying, absent] = site.nodes as [Node, Node];
+  const service = startProgram(scene, staying);
+  const follow = { clinics: { offers: [`127.0.0.1:${service.port}`] } };
+  for (const node of [staying, absent]) await reloadWith(scene, node, { follow });
+  const apply = async (allow: readonly string[]) => {
+    const expose = { [service.name]: { to: `${service.port}`, allow } };
+    const file = { hub: 'east', group: { clinics: { sites: [site.name], expose } } };
+    const path = `${hub.host.home}/fleet.json`;
+    await hub.host.files.write(path, JSON.stringify(file));
+    await insist(scene, hub, ['apply', '-yes', path]);
+  };
+  await apply(['till@east', 'scale@east']);
+  await scene.until('Three voters', async () =>
+    scene.claims.get(`servers of ${site.name}`)?.doubt(),
+  );
+  await scene.until(`The device on ${absent.name}`, async () => {
+    const { text } = await ask(staying, 'GET', '/v1/connect/intentions');
+    return text.includes(`/${absent.name}`) ? undefined : text;
+  });
+  absent.retire();
+  await scene.stage.pause(MINUTE_MS);
+  await withdrawOneOfTwo(scene, service, apply);
+}
+
+/** A site is restored under another node name and with the same block, which then loses a caller. */
+async function restoredServer(scene: Scene): Promise<void> {
+  const site = await addDatacenter(scene, 'site');
+  const { name, port } = startProgram(scene, firstServer(site));
+  const allowOnly = (allow: readonly string[]) =>
+    reloadWith(scene, firstServer(site), { expose: { [name]: { to: `${port}`, allow } } });
+  await allowOnly(['till@east', 'scale@east']);
+  await sendCopies(scene, site, scene.primary);
+  await scene.stage.pause(10 * SECOND_MS);
+  await loseAndRestore(scene, site, await backUpNow(scene, site), 'a new name');
+  const node = firstServer(site);
+  node.host.serve(port);
+  await allowOnly(['till@east', 'scale@east']);
+  await withdrawOneOfTwo(scene, { name, node }, allowOnly);
 }
 
 /** A client agent that reaches no server hands out no keys, and trusts other rights for an hour. */
