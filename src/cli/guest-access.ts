@@ -1,7 +1,11 @@
-/** Writes and deletes the intentions that `people invite -allow` gives a guest, at the hub and in its sites. */
+/**
+ * Writes and deletes the intentions of a guest, at the hub and in its sites. They name the guest, and a name
+ * outlives its holder. So a removal deletes all that allow the name, and an invitation inherits none unasked.
+ */
 
 import { textOf } from '../base/errors/text.ts';
 import { inSentence, mobius } from '../base/shell/command.ts';
+import { listNames } from '../base/text/name-list.ts';
 import { printable } from '../base/text/printable.ts';
 import { suggestName } from '../config/block-reader.ts';
 import { isPlainName } from '../model/catalog/own-sidecar.ts';
@@ -22,7 +26,7 @@ interface GuestService {
   readonly dc: string;
 }
 
-/** Throws unless each of `allowed` is a service that exists, and the guest has no other intention for it. */
+/** Throws unless each of `allowed` is a service that exists, and its intention would replace no stricter one. */
 export async function findGuestServices(
   api: AgentApi,
   name: string,
@@ -50,7 +54,7 @@ export async function findGuestServices(
     const caller = { Name: GUEST + name, Peer: site === undefined ? '' : hub };
     const there = api.via(dc, (client) => client);
     const old = await findIntention(there, { source: callerText(caller), destination });
-    if (old !== undefined && !(old.Action === 'allow' && old.ExpiresAt)) {
+    if (old !== undefined && old.Action !== 'allow') {
       const remove = mobius(
         'intention delete',
         { datacenter: dc },
@@ -88,15 +92,40 @@ export function listGuestSites(services: readonly GuestService[]): readonly stri
   return services.flatMap(({ caller, dc }) => (caller.Peer === '' ? [] : dc));
 }
 
-/** Deletes what earlier invitations of that name have allowed, here and in those sites. Throws if any may stay. */
-export async function disallowFormerGuests(api: AgentApi, name: string, sites: readonly string[]) {
+/**
+ * Deletes what earlier invitations of that name have allowed, here and in those sites. Throws if the name may
+ * stay allowed to call anything but `wanted`.
+ */
+export async function disallowFormerGuests(
+  api: AgentApi,
+  name: string,
+  {
+    sites,
+    wanted,
+  }: { readonly sites: readonly string[]; readonly wanted: readonly GuestService[] },
+) {
   const { Datacenter: hub } = await api.read('GET /v1/internal/people/hub');
   const isMeant = ({ Description }: Intention): boolean => Description === DESCRIPTION;
-  const { atHub, inSites } = await deleteExpiring(api, { hub, Name: GUEST + name, sites, isMeant });
+  const Name = GUEST + name;
+  const { kept, atHub, inSites } = await deleteAllowing(api, { hub, Name, sites, isMeant });
   const failures = [...atHub, ...inSites];
-  if (failures.length === 0) return;
-  const head = `Nobody has the invitation, because it could have the rights of an earlier guest ${name}. Choose another name, or repeat this when these answer:`;
-  throw new CommandError([head, ...failures].map(printable).join('\n'));
+  if (failures.length > 0) {
+    const head = `Nobody has the invitation, because it could have the rights of an earlier guest ${name}. Choose another name, or repeat this when these answer:`;
+    throw new CommandError([head, ...failures].map(printable).join('\n'));
+  }
+  const unasked = kept
+    .filter((one) => !wanted.some((other) => isSameService(one, other)))
+    .map(({ destination, dc }) => (dc === hub ? destination : `${destination}.${dc}`));
+  if (unasked.length === 0) return;
+  const remove = inSentence(mobius('people remove', {}, Name));
+  throw new CommandError(
+    `Nobody has the invitation, because intentions allow ${Name} to call ${printable(listNames(unasked))} already. ` +
+      `If this guest may do that, add it to -allow. Otherwise first run ${remove}, or choose another name.`,
+  );
+}
+
+function isSameService(one: GuestService, other: GuestService): boolean {
+  return one.dc === other.dc && one.destination.toLowerCase() === other.destination.toLowerCase();
 }
 
 export async function allowGuest(api: AgentApi, services: readonly GuestService[], lasts: string) {
@@ -110,22 +139,22 @@ export async function allowGuest(api: AgentApi, services: readonly GuestService[
 }
 
 /**
- * Deletes the intentions of a removed guest that expire, and throws if the hub may keep one. A site that does not
+ * Deletes the intentions that allow a removed guest, and throws if the hub may keep one. A site that does not
  * answer gets only a line in `warning`: the guest has lost all access by then, and some site is always offline.
  */
 export async function disallowGuest(api: AgentApi, hub: string, Name: string) {
   const asked = { hub, Name, sites: 'all', isMeant: () => true } as const;
-  const { deleted, atHub, inSites } = await deleteExpiring(api, asked);
+  const { deleted, atHub, inSites } = await deleteAllowing(api, asked);
   if (atHub.length > 0) {
     const head = `${Name} is not logged in at ${hub}, but may still have intentions. Repeat this when that answers:`;
     throw new CommandError([head, ...atHub].map(printable).join('\n'));
   }
-  const head = `Intentions for ${Name} may stay until their time ends, or until you repeat this. Not checked:`;
+  const head = `Intentions for ${Name} may stay until you repeat this. Not checked:`;
   const lines = inSites.length === 0 ? [] : [head, ...inSites];
   return { deleted, warning: lines.map((line) => `${printable(line)}\n`).join('') };
 }
 
-interface Expiring {
+interface Allowing {
   readonly hub: string;
   readonly Name: string;
   /** Those that are no longer sites of the hub are left out. */
@@ -133,8 +162,8 @@ interface Expiring {
   isMeant(intention: Intention): boolean;
 }
 
-/** Resolves with the number of deleted intentions, and a line for each place that has failed. */
-async function deleteExpiring(api: AgentApi, { hub, Name, sites: wanted, isMeant }: Expiring) {
+/** Resolves with the number of deleted intentions, the others that allow the name, and a line for each place that has failed. */
+async function deleteAllowing(api: AgentApi, { hub, Name, sites: wanted, isMeant }: Allowing) {
   const seen =
     wanted.length === 0
       ? { found: [] }
@@ -145,20 +174,20 @@ async function deleteExpiring(api: AgentApi, { hub, Name, sites: wanted, isMeant
   const places = [{ dc: hub, Peer: '' }, ...sites.map((site) => ({ dc: site.Name, Peer: hub }))];
   const atHub: string[] = [];
   const inSites = 'unknown' in seen ? [`the sites: ${seen.unknown}`] : [];
+  const kept: GuestService[] = [];
   let deleted = 0;
   const disallow = async ({ dc, Peer }: (typeof places)[number]): Promise<void> => {
     const filter = `SourceName == ${JSON.stringify(Name)}`;
     const body = await api.send('GET /v1/connect/intentions', { dc, filter });
     const all: readonly Intention[] = JSON.parse(body.toString('utf8'));
-    for (const one of all.filter(isMeant)) {
-      if (!isSameCaller(callerOf(one), { Name, Peer }) || !one.ExpiresAt || one.Action !== 'allow')
-        continue;
-      const names = {
-        source: sentSource(callerText({ Name, Peer })),
-        destination: one.DestinationName,
-      };
-      await api.send('DELETE /v1/connect/intentions/exact', { dc, ...names });
-      deleted += 1;
+    const caller = { Name, Peer };
+    for (const one of all) {
+      if (!isSameCaller(callerOf(one), caller) || one.Action === 'deny') continue;
+      const [source, destination] = [sentSource(callerText(caller)), one.DestinationName];
+      if (isMeant(one)) {
+        await api.send('DELETE /v1/connect/intentions/exact', { dc, source, destination });
+        deleted += 1;
+      } else kept.push({ caller, destination, dc });
     }
   };
   await Promise.all(
@@ -168,5 +197,5 @@ async function deleteExpiring(api: AgentApi, { hub, Name, sites: wanted, isMeant
       ),
     ),
   );
-  return { deleted, atHub, inSites: inSites.sort() };
+  return { deleted, kept, atHub, inSites: inSites.sort() };
 }

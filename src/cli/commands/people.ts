@@ -82,8 +82,8 @@ exports the service of a site to this datacenter. With -group the guest may
 call what the intentions of that group allow.
 
 A name has one guest at a time. A new invitation replaces an earlier one, and
-deletes the intentions of its -allow. The command refuses a name whose guest
-is logged in.`,
+deletes the intentions of its -allow. It is refused if that guest is logged
+in, or other intentions allow the name more than -allow.`,
       examples: ['-for=2h -allow=xray.clinic-3 bob', '-for=720h -group=it -read=clinic-* ann'],
       parameters: 'NAME',
       flags: [
@@ -119,7 +119,7 @@ is logged in.`,
       undo: { by: 'people invite', how: 'for a guest. Anybody else logs in again' },
       synopsis: 'Ends the sessions, tokens and open calls of a person or a guest',
       explanation: `
-It works in all datacenters, and also ends an invitation that is still open.
+It works in all datacenters, and also ends a guest's invitation and intentions.
 Whoever has an account at the identity provider can log in again, so disable
 it there first.`,
       examples: ['ann@example.com', 'guest:bob'],
@@ -189,8 +189,14 @@ async function invite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   const Sites = listGuestSites(services);
   const guest = JSON.stringify({ Name, Groups, Reads, Sites, ForMs: Math.ceil(ForMs) });
   const { Secret, EndsAt, FormerSites } = await api.read('POST /v1/people/invite', {}, guest);
-  await disallowFormerGuests(api, Name, FormerSites ?? []);
-  await allowGuest(api, services, `${Math.ceil(ForMs)}ms`);
+  try {
+    await disallowFormerGuests(api, Name, { sites: FormerSites ?? [], wanted: services });
+    await allowGuest(api, services, `${Math.ceil(ForMs)}ms`);
+  } catch (error) {
+    // If this fails too, the list has an invitation whose secret nobody knows.
+    await api.read('DELETE /v1/people', { name: GUEST + Name }).catch(() => {});
+    throw error;
+  }
   const Line = await fetchLoginLine(api, Secret);
   terminal.out(
     formatted(flags, INVITED, { Line, EndsAt }, `${commandLine(mobius('login', {}, Line))}\n`),

@@ -23,13 +23,14 @@ import {
   personNameViolation,
   sitePatternViolation,
 } from '../../model/people/names.ts';
-import { ACLPerson, callerNameOf } from '../../model/people/person.ts';
+import { ACLPerson, callerNameOf, toPersonCaller } from '../../model/people/person.ts';
 import type { Guest, GuestInvitation, InviteGuestRequest } from '../../model/people/rpc.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { writeRecord } from '../../state/fsm/write-row.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { tokenByAccessor } from '../../state/store/read/acl.ts';
+import { listImportedCallables } from '../../state/store/read/callable.ts';
 import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
@@ -96,8 +97,21 @@ export async function inviteGuest(
     sinceMs: nowMs,
     untilMs,
   });
-  const FormerSites = [...new Set(former.flatMap(({ sites }) => sites))].sort();
+  const sites = [...former.flatMap((one) => one.sites), ...listAllowingSites(deps, guest.Name)];
+  const FormerSites = [...new Set(sites)].sort();
   return { Secret, EndsAt: goTimeFromUnixMs(untilMs), FormerSites };
+}
+
+/** Those that have reported an intention for this name with their exports, whoever has written it. */
+function listAllowingSites(
+  { store, clock, datacenter }: WriteDeps,
+  name: string,
+): readonly string[] {
+  const caller = toPersonCaller(GUEST + name, []);
+  const asked = { datacenter, caller, service: '', byDefault: 'deny', nowMs: clock.now() } as const;
+  return listImportedCallables(store.view(), asked).flatMap((one) =>
+    one.IsAllowed ? one.Place : [],
+  );
 }
 
 /** A removal ignores the letter case, so two guests whose names differ only in that would be removed together. */

@@ -46,8 +46,8 @@ test('people call from a laptop until their sessions end', { timeout: 600_000 },
   );
   await offerEcho(hub, ECHO);
   await admitByProvider(hub, provider);
-  await clinic.output(`expose -allow=guest:bob@hq xray ${ECHO}`);
   const invitation = await hub.output('people invite -for=1h -allow=wiki bob');
+  await clinic.output(`expose -allow=guest:bob@hq xray ${ECHO}`);
   const [login = ''] = /login \S+/.exec(invitation) ?? [];
 
   expect(await laptop.output(login)).toContain('Logged in at hq as bob');

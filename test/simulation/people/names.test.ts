@@ -1,6 +1,7 @@
 /** Goal: a name passes no right to its next holder, and commands say about people only what is true. */
 
 import { expect, test } from 'vitest';
+import { MINUTE_MS } from '../../../src/base/time.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { findLine, SimulatedLaptop } from '../laptops/laptop.ts';
 import { SiteScene } from '../sites/scene.ts';
@@ -69,6 +70,42 @@ test('a guest gets nothing from an earlier guest of that name, nor the reverse',
   await logIn('-for=1h -allow=wiki ann');
   await succeed('people remove ann');
   await logIn('-for=1h -allow=wiki ann');
+});
+
+test('an intention that was written by hand does not serve the next guest', LONG, async () => {
+  const { scene, clinic, run, succeed, logIn } = await start();
+  const listKims = async (): Promise<string> =>
+    (await run('intention list')).text + (await run('intention list -datacenter=clinic')).text;
+  const allowByHand = async (): Promise<void> => {
+    await succeed('intention create guest:kim payroll');
+    await succeed('expose -allow=guest:kim@hub xray 443', clinic);
+  };
+
+  await logIn('-for=2h -allow=wiki kim');
+  await allowByHand();
+  await succeed('intention create -deny -ahead guest:kim xray');
+  expect.soft(await succeed('people remove kim')).toContain('Deleted 3 intentions');
+  expect.soft(await listKims()).not.toContain('allow');
+  expect.soft(await listKims()).toContain('deny');
+
+  await logIn('-for=1m -allow=wiki kim');
+  await allowByHand();
+  await scene.simulation.run(2 * MINUTE_MS);
+  const refused = await run('people invite -for=1h -allow=wiki kim');
+  expect.soft(refused).toEqual({
+    exit: 1,
+    text: expect.stringMatching(/payroll and xray\.clinic.*"mobius people remove guest:kim"/s),
+  });
+  expect.soft(await succeed('people')).not.toContain('kim');
+
+  await (await logIn('-for=1h -allow=payroll,xray.clinic kim')).succeed('logout');
+  expect.soft((await listKims()).match(/allow until/g)).toHaveLength(2);
+
+  // The hub knows of this one only what the site has reported.
+  await succeed('expose -allow=guest:lee@hub xray 443', clinic);
+  await scene.simulation.run(MINUTE_MS);
+  scene.simulation.network.isolate(clinic.name);
+  expect.soft((await run('people invite -for=1h -allow=wiki lee')).exit).toBe(1);
 });
 
 test('commands take the spellings of people, and answer truly', LONG, async () => {
