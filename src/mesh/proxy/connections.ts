@@ -288,7 +288,7 @@ export class ProxyConnections {
         logCut(this.#warn, error);
         tally.Open -= 1;
         recorded?.end(error);
-        calls.delete(joined, error);
+        calls.delete(joined, error, recorded);
         ended?.();
       },
     };

@@ -6,6 +6,7 @@
  */
 
 import { readIdentity } from '../../model/ca/identity.ts';
+import { LATE_REASON_MS, type RecordedCall } from '../../model/calls/recorder.ts';
 import { hasEnded, nextEnd } from '../../model/intention/expiry.ts';
 import type { PeerRoots } from '../../model/peering/peering.ts';
 import { describeBar, type Party } from '../../model/withdrawals/bars.ts';
@@ -41,12 +42,11 @@ export interface Owner {
 }
 
 type Call = Pick<Joined, 'destroy'>;
+type Recorded = Pick<RecordedCall, 'explain'>;
 
 /** A caller may not call. The message names it, and says why. */
 export class Denial extends Error {}
 
-/** A gateway or the other sidecar may reset a call first. One that broke so lately still counts as ended. */
-const LATELY_MS = 3_000;
 /** Beyond so many owners, those without a call are forgotten. */
 const OWNERS_MAX = 1_024;
 /** A timer does not notice that the clock is set, so it waits no longer than this for an end. */
@@ -55,9 +55,8 @@ const LOOK_MS = 2_000;
 interface Owned {
   readonly owner: Owner;
   readonly calls: Set<Call>;
-  /** How many of its calls broke in a row, each lately after the one before, and when the last one did. */
-  broken: number;
-  brokenAtMs: number;
+  /** Its calls that broke lately, the oldest first. They count as ended if the owner loses its right. */
+  readonly broken: { readonly atMs: number; readonly recorded: Recorded | undefined }[];
 }
 
 export interface OpenCallsDeps {
@@ -120,7 +119,7 @@ export class OpenCalls {
     this.delete(call);
     if (this.#byOwner.size - this.#keys.size > OWNERS_MAX) this.#forgetIdle(0);
     const key = keyOfOwner(owner);
-    const owned = this.#byOwner.get(key) ?? { owner, calls: new Set(), broken: 0, brokenAtMs: 0 };
+    const owned = this.#byOwner.get(key) ?? { owner, calls: new Set(), broken: [] };
     this.#byOwner.set(key, owned);
     owned.calls.add(call);
     this.#keys.set(call, key);
@@ -135,33 +134,40 @@ export class OpenCalls {
   }
 
   /** `error` is what has broken the call, if anything has. */
-  delete(call: Call, error?: Error): void {
+  delete(call: Call, error?: Error, recorded?: Recorded): void {
     const key = this.#keys.get(call) ?? '';
     const owned = this.#byOwner.get(key);
     this.#keys.delete(call);
     if (this.#keys.size === 0) this.#stopTimer();
     if (!owned?.calls.delete(call) || error === undefined) return;
-    owned.broken = this.#countBroken(owned, LATELY_MS) + 1;
-    owned.brokenAtMs = this.#deps.clock.monotonic();
+    const { clock } = this.#deps;
+    this.#forgetBroken(owned, LATE_REASON_MS);
+    owned.broken.push({ atMs: clock.monotonic(), recorded });
+    // No timer waits for the end of a session that has no call left.
+    const endMs = endOfSession(owned.owner);
+    if (endMs !== 0 && hasEnded(endMs, clock.now() + LATE_REASON_MS))
+      recorded?.explain(SESSION_OVER);
   }
 
   destroy(): void {
     for (const call of [...this.#keys.keys()]) call.destroy();
   }
 
-  #countBroken({ broken, brokenAtMs }: Owned, withinMs: number): number {
-    return this.#deps.clock.monotonic() - brokenAtMs < withinMs ? broken : 0;
+  #forgetBroken({ broken }: Owned, keptMs: number): void {
+    const nowMs = this.#deps.clock.monotonic();
+    while (broken[0] !== undefined && nowMs - broken[0].atMs >= keptMs) broken.shift();
   }
 
   #forgetIdle(keptMs: number): void {
     for (const [key, owned] of this.#byOwner) {
-      if (owned.calls.size + this.#countBroken(owned, keptMs) === 0) this.#byOwner.delete(key);
+      this.#forgetBroken(owned, keptMs);
+      if (owned.calls.size + owned.broken.length === 0) this.#byOwner.delete(key);
     }
   }
 
   #judgeAll(): void {
     this.#version += 1;
-    this.#forgetIdle(LATELY_MS);
+    this.#forgetIdle(LATE_REASON_MS);
     const all = [...this.#byOwner.values()];
     const [ends, nowMs] = [listEnds(this.#given), this.#deps.clock.now()];
     this.#rights = ends.length === 0 ? this.#given : withoutEnded(this.#given, nowMs);
@@ -209,8 +215,9 @@ export class OpenCalls {
 
   #end(owned: Owned, judged: readonly Call[], reason: string): void {
     const open = judged.filter((call) => this.has(call));
-    const count = open.length + this.#countBroken(owned, LATELY_MS);
-    owned.broken = 0;
+    this.#forgetBroken(owned, LATE_REASON_MS);
+    const count = open.length + owned.broken.length;
+    for (const { recorded } of owned.broken.splice(0)) recorded?.explain(reason);
     for (const call of open) {
       this.delete(call);
       call.destroy(cutError(reason));

@@ -27,6 +27,11 @@ const RETRY_MS = 5 * SECOND_MS;
 const PROGRESS = { everyMs: 4 * SECOND_MS, callsMax: 200 } as const;
 /** Of the calls that have begun, and of the long ones that have ended. Further reports follow at once. */
 const CALLS_IN_REPORT_MAX = 500;
+/**
+ * A gateway or the caller may learn of a withdrawal first, and reset the call. If the sidecar learns of it
+ * within this time, the call counts as ended. So the record of a broken call waits that long.
+ */
+export const LATE_REASON_MS = 3 * SECOND_MS;
 
 export interface RecorderDeps {
   readonly clock: Clock;
@@ -65,7 +70,13 @@ export class RecordedCall {
   /** The text of another error may have a port number, which would keep equal calls from folding. */
   end(error?: Error): void {
     if (isCut(error)) this.#recorder.noteEnd(this, 'ended', error.message);
-    else this.#recorder.noteEnd(this, error ? 'broken' : 'closed', '');
+    else if (error) this.#recorder.noteBreak(this);
+    else this.#recorder.noteEnd(this, 'closed', '');
+  }
+
+  /** Says that the call has broken because it had lost its right. */
+  explain(reason: string): void {
+    this.#recorder.noteLateReason(this, reason);
   }
 
   describe(nowMs: number, Outcome: Outcome, reason: string): CallRecord {
@@ -101,6 +112,11 @@ export class CallRecorder {
   /** The open calls that the agent does not know, and those whose bytes it does not. */
   readonly #begun = new Set<RecordedCall>();
   readonly #moved = new Set<RecordedCall>();
+  /** The calls that wait for a late reason, the oldest first. */
+  readonly #broken = new Map<
+    RecordedCall,
+    { readonly record: CallRecord; readonly atMs: number }
+  >();
   /** The ends of calls that the agent knows as open. */
   #endings: NumberedCall[] = [];
   #taken = new FoldedRecords(FOLD_LIMITS.taken);
@@ -146,14 +162,23 @@ export class CallRecorder {
   }
 
   noteEnd(call: RecordedCall, outcome: Outcome, reason: string): void {
-    if (!this.#open.delete(call)) return;
-    const Record = call.describe(this.#deps.clock.now(), outcome, reason);
-    if (this.#begun.delete(call)) this.#taken.add(Record);
-    else {
-      this.#moved.delete(call);
-      this.#endings.push({ ID: call.id, Record });
-    }
-    this.#reportIn(REPORT_MS);
+    if (this.#close(call))
+      this.#queue(call, call.describe(this.#deps.clock.now(), outcome, reason));
+  }
+
+  noteBreak(call: RecordedCall): void {
+    if (!this.#close(call)) return;
+    const { clock } = this.#deps;
+    this.#queueBroken(LATE_REASON_MS);
+    const record = call.describe(clock.now(), 'broken', '');
+    this.#broken.set(call, { record, atMs: clock.monotonic() });
+  }
+
+  noteLateReason(call: RecordedCall, reason: string): void {
+    const broken = this.#broken.get(call);
+    if (broken === undefined) return;
+    this.#broken.delete(call);
+    this.#queue(call, call.describe(broken.record.EndMs, 'ended', reason));
   }
 
   /** Ends the open calls with this reason, and sends the last report. */
@@ -162,6 +187,28 @@ export class CallRecorder {
     for (const call of [...this.#open]) this.noteEnd(call, 'ended', reason);
     this.#state = 'stopped';
     this.#report();
+  }
+
+  /** Returns false if the call was not open. */
+  #close(call: RecordedCall): boolean {
+    if (!this.#open.delete(call)) return false;
+    (call.id === 0 ? this.#begun : this.#moved).delete(call);
+    this.#reportIn(REPORT_MS);
+    return true;
+  }
+
+  #queue({ id: ID }: RecordedCall, Record: CallRecord): void {
+    if (ID === 0) this.#taken.add(Record);
+    else this.#endings.push({ ID, Record });
+  }
+
+  #queueBroken(leastAgeMs: number): void {
+    const nowMs = this.#deps.clock.monotonic();
+    for (const [call, { record, atMs }] of this.#broken) {
+      if (nowMs - atMs < leastAgeMs) return;
+      this.#broken.delete(call);
+      this.#queue(call, record);
+    }
   }
 
   /** A sign of life gives way to an earlier report. */
@@ -201,7 +248,7 @@ export class CallRecorder {
     if (IsLast) return;
     const waiting = Math.max(this.#begun.size, this.#endings.length);
     if (this.#state === 'stopped' || waiting >= CALLS_IN_REPORT_MAX) this.#report();
-    else if (waiting > 0 || !this.#taken.isEmpty || !this.#refused.isEmpty)
+    else if (waiting + this.#broken.size > 0 || !this.#taken.isEmpty || !this.#refused.isEmpty)
       this.#reportIn(REPORT_MS);
     else if (this.#moved.size > 0) this.#reportIn(PROGRESS.everyMs);
     else if (needsSignsOfLife && this.#open.size > 0) this.#reportIn(REPEAT_REPORT_MS);
@@ -209,7 +256,7 @@ export class CallRecorder {
 
   #giveUp(): void {
     this.#state = 'unsupported';
-    for (const calls of [this.#open, this.#begun, this.#moved]) calls.clear();
+    for (const calls of [this.#open, this.#begun, this.#moved, this.#broken]) calls.clear();
   }
 
   #takeReport(): CallReport {
@@ -219,6 +266,7 @@ export class CallRecorder {
       this.#progressAtMs = clock.monotonic();
       Open.push(...this.#takeOpen(this.#moved, PROGRESS.callsMax));
     }
+    this.#queueBroken(this.#state === 'stopped' ? 0 : LATE_REASON_MS);
     const brief = [...this.#taken.all, ...this.#refused.all].map((Record) => ({ ID: 0, Record }));
     this.#taken = new FoldedRecords(FOLD_LIMITS.taken);
     this.#refused = new FoldedRecords(FOLD_LIMITS.refused);

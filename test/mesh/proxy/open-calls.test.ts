@@ -139,3 +139,14 @@ test('calls that the other end has just reset count as ended, and older ones do 
   await change(view([denying('web')]));
   expect([seen.ended.length, seen.counted]).toEqual([0, 1]);
 });
+
+test('of a caller that resets each call, only the latest count, and their records get the reason', async () => {
+  const { calls, seen, open, change } = sidecar('denies');
+  const explained: number[] = [];
+  for (let at = 0; at < 100; at++) {
+    seen.nowMs += 1_000;
+    calls.delete(open(from('web')), new Error('reset'), { explain: () => void explained.push(at) });
+  }
+  await change(view([denying('web')]));
+  expect([seen.counted, explained]).toEqual([3, [97, 98, 99]]);
+});

@@ -108,6 +108,19 @@ test('an intention that was written by hand does not serve the next guest', LONG
   expect.soft((await run('people invite -for=1h -allow=wiki lee')).exit).toBe(1);
 });
 
+test('a site records the call of a removed guest as ended', LONG, async () => {
+  const { scene, clinic, succeed, logIn } = await start();
+  await scene.serve(clinic, 443);
+  await succeed('expose -allow=people:it@hub xray 443', clinic);
+  const laptop = await logIn('-for=2h -group=it kim');
+  await scene.simulation.run(MINUTE_MS);
+  await laptop.reach('xray.clinic 18443');
+  expect(await scene.connect(laptop, 18_443)).toMatchObject({ isOpen: true });
+  await succeed('people remove kim');
+  await scene.simulation.run(MINUTE_MS);
+  expect(await succeed('calls -datacenter=clinic')).toMatch(/guest:kim@hub .* ended: /);
+});
+
 test('commands take the spellings of people, and answer truly', LONG, async () => {
   const { scene, clinic, run, succeed, logIn } = await start();
   await succeed('intention create people:it wiki');
