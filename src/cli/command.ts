@@ -137,7 +137,7 @@ interface Described {
   readonly parameters: string;
   /** In a command without arguments: the flag that a user has probably left out before a stray word. */
   readonly flagOfStrays?: string;
-  /** For a command that runs until it is stopped: refuse arguments, as one that changes something does. */
+  /** Refuses arguments, as a command that changes something does. */
   readonly refusesStrays?: true;
   /** Replaces the usual advice in the error for an unexpected argument. */
   readonly strayAdvice?: string;

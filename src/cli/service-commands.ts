@@ -54,6 +54,7 @@ interface Matching {
   readonly SourcePeer?: string;
   readonly DestinationName: string;
   readonly Action?: string;
+  readonly ExpiresAt?: string;
 }
 
 /** What `-allow` is about to change: it writes an intention for each caller, and exports to its place. */
@@ -71,6 +72,8 @@ export async function callersChange(api: AgentApi, flags: Flags, service: string
       one?.Action === 'deny' ? callerText(callerOf(one)) : [],
     );
     if (Denied.length > 0) return { changed: true, replaced: { Denied } };
+    const ExpiresAt = before.find((one) => one?.ExpiresAt)?.ExpiresAt;
+    if (ExpiresAt !== undefined) return { changed: true, replaced: { ExpiresAt } };
     return { changed: before.some((one) => one?.Action !== 'allow') || notes.some(Boolean) };
   });
 }

@@ -102,6 +102,8 @@ ${TIME_HELP}`,
       '-unused=90d',
     ],
     parameters: '',
+    refusesStrays: true,
+    strayAdvice: 'Name a service with -service, and a caller with -caller.',
     flags: [
       { name: 'open', kind: 'bool', help: 'Only the calls that have not ended.' },
       { name: 'since', kind: 'string', help: 'Only the calls that were open since this TIME.' },

@@ -121,6 +121,15 @@ test('a site records the call of a removed guest as ended', LONG, async () => {
   expect(await succeed('calls -datacenter=clinic')).toMatch(/guest:kim@hub .* ended: /);
 });
 
+test('expose -allow says that it makes an expiring intention last', LONG, async () => {
+  const { run, succeed } = await start();
+  await succeed('intention create -for=1h till wiki');
+  expect.soft(await succeed('expose -allow=till wiki 8080')).toContain('Replaced: ExpiresAt (was');
+  expect
+    .soft(await run('calls wiki'))
+    .toEqual({ exit: 1, text: expect.stringContaining('Name a service with -service') });
+});
+
 test('commands take the spellings of people, and answer truly', LONG, async () => {
   const { scene, clinic, run, succeed, logIn } = await start();
   await succeed('intention create people:it wiki');
