@@ -3,6 +3,7 @@
 import ipaddr from 'ipaddr.js';
 import { textOfFile } from '../../base/text/file.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
+import { listNames } from '../../base/text/name-list.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
 import { decodePeeringToken } from '../../model/peering/peering-token.ts';
@@ -22,6 +23,7 @@ import {
 } from '../command.ts';
 import { FORMAT as ANY_FORMAT, jsonForm } from '../json-output.ts';
 import { announcesRemoval, look, partOf, removeLookedAt } from '../look.ts';
+import type { Exports } from '../peer-intentions.ts';
 
 type Peering = ReplyOf<'GET /v1/peering/{name}'>;
 
@@ -36,6 +38,11 @@ const META: FlagSpec = {
   name: 'meta',
   kind: 'list',
   help: 'Metadata as `key=value`; may be repeated.',
+};
+const INHERIT: FlagSpec = {
+  name: 'inherit',
+  kind: 'bool',
+  help: 'Give a new peer what is exported to its name already.',
 };
 /** A copy, so that an unknown format gets Consul's error from `wantsJson` below. */
 const FORMAT: FlagSpec = { ...ANY_FORMAT };
@@ -88,7 +95,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
         examples: ['-name=partner'],
         json: jsonForm('One object.', { PeeringToken: 'The secret for "peering establish".' }),
       },
-      [NAME, addresses, META, FORMAT],
+      [NAME, addresses, META, INHERIT, FORMAT],
       generateToken,
     ),
     command(
@@ -100,7 +107,7 @@ export function peeringCommands(disk: Disk): readonly Command[] {
         synopsis: 'Becomes the peer of the cluster that has made a token',
         examples: ['-name=shop -peering-token=-'],
       },
-      [NAME, token, META],
+      [NAME, token, META, INHERIT],
       establish,
     ),
     command(
@@ -161,6 +168,29 @@ function metaOf(flags: Flags): Readonly<Record<string, string>> {
   );
 }
 
+/**
+ * Exports and intentions name a peer, and outlive its peering, as in Consul. Whatever cannot be read refuses
+ * nothing: a token for peerings may lack that right.
+ */
+async function refuseInheritance(api: AgentApi, flags: Flags, name: string): Promise<void> {
+  if (flags.bool(INHERIT.name)) return;
+  const seen = await look<Peering>(api, `/v1/peering/${encodeURIComponent(name)}`);
+  if ('unknown' in seen || (seen.found !== undefined && seen.found.State !== 'DELETING')) return;
+  const exports = await look<Exports>(api, '/v1/config/exported-services/default');
+  const services = ('found' in exports ? (exports.found?.Services ?? []) : [])
+    .filter(({ Consumers }) =>
+      Consumers?.some(({ Peer }) => Peer?.toLowerCase() === name.toLowerCase()),
+    )
+    .map(({ Name }) => Name);
+  if (services.length === 0) return;
+  throw new CommandError(
+    printable(
+      `Nothing was changed: this datacenter exports ${listNames(services)} to the name ${name} already, maybe for an earlier peer. `,
+    ) +
+      'If the new peer may have that, and the intentions of that name, add -inherit. Otherwise choose another name.',
+  );
+}
+
 async function generateToken(api: AgentApi, flags: Flags, terminal: Terminal): Promise<string> {
   const PeerName = required(flags, 'name');
   const asJson = wantsJson(flags);
@@ -169,6 +199,7 @@ async function generateToken(api: AgentApi, flags: Flags, terminal: Terminal): P
     .flatMap((given) => given.split(','))
     .map((address) => address.trim());
   const body = JSON.stringify({ PeerName, Meta: metaOf(flags), ServerExternalAddresses });
+  await refuseInheritance(api, flags, PeerName);
   const made = await attempt(`Error generating peering token for ${PeerName}`, () =>
     api.read('POST /v1/peering/token', {}, body),
   );
@@ -189,6 +220,7 @@ function isPrivate(address: string): boolean {
 async function establish(api: AgentApi, flags: Flags, terminal: Terminal): Promise<string> {
   const PeerName = required(flags, 'name');
   const given = required(flags, 'peering-token');
+  await refuseInheritance(api, flags, PeerName);
   const read = given === '-' ? textOfFile(await terminal.readInput()) : undefined;
   const PeeringToken = read?.ok ? read.text.trim() : given;
   const body = JSON.stringify({ PeerName, PeeringToken, Meta: metaOf(flags) });
