@@ -74,7 +74,7 @@ again. The token needs acl:read.`,
       undo: { by: 'people remove', how: 'with the name' },
       synopsis: 'Admits a guest for a time, without any identity provider',
       explanation: `
-Prints a line for the guest's laptop. It works once, while your token is valid.
+Prints a line for the guest's laptop. It works once, while your token lasts.
 The time counts from now. At its end, all access and open calls end.
 
 -allow writes an intention for guest:NAME that ends at the same time, and
@@ -119,7 +119,7 @@ in, or other intentions allow the name more than -allow.`,
       undo: { by: 'people invite', how: 'for a guest. Anybody else logs in again' },
       synopsis: 'Ends the sessions, tokens and open calls of a person or a guest',
       explanation: `
-It works in all datacenters, and also ends a guest's invitation and intentions.
+It works in all datacenters, and ends a guest's invitation and intentions.
 Whoever has an account at the identity provider can log in again, so disable
 it there first.`,
       examples: ['ann@example.com', 'guest:bob'],
