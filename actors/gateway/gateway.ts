@@ -88,7 +88,9 @@ export function createGatewayActor(deps: GatewayDeps): {
   const { world, log } = deps;
   const services = new ServiceRoutes(deps.mesh, world.clock);
   const cores = trafficCores(world, log, deps.cores);
-  let proxy = createProxy(deps, services, cores, undefined);
+  const people = createPeopleGate(deps);
+  const parts = { services, cores, people };
+  let proxy = createProxy(deps, parts, undefined);
   let paths: Paths | undefined;
   let sites: SiteTunnels | undefined;
   let latest: GatewaySnapshot | undefined;
@@ -126,13 +128,14 @@ export function createGatewayActor(deps: GatewayDeps): {
         log: log.child('paths'),
         own: deps.own,
         cores,
-        createProxy: (finder) => createProxy(deps, services, cores, finder, forSites),
+        createProxy: (finder) => createProxy(deps, parts, finder, forSites),
       },
       snapshot,
     );
     const end = (): void => {
       made.close();
       forSites?.close();
+      people?.close();
       paths = undefined;
       sites = undefined;
     };
@@ -203,7 +206,7 @@ export function createGatewayActor(deps: GatewayDeps): {
         void proxy.drain(timeoutMs).then(() => {
           paths?.close();
           sites?.close();
-          proxy = createProxy(deps, services, cores, undefined);
+          proxy = createProxy(deps, parts, undefined);
           tell(self, { type: 'drain.finished' });
         });
       },
@@ -221,22 +224,28 @@ export function createGatewayActor(deps: GatewayDeps): {
   };
 }
 
+function createPeopleGate({ world, log, tunnels, mesh }: GatewayDeps): PeopleGate | undefined {
+  const { readRoots, withdrawnMarks: watchMarks } = mesh;
+  if (tunnels === undefined || readRoots === undefined || watchMarks === undefined)
+    return undefined;
+  const ownIdentity = async () => (await tunnels.trust.material()).identity;
+  return new PeopleGate({ world, log, readRoots, watchMarks, ownIdentity });
+}
+
+/** What outlasts a proxy. */
+interface ProxyParts {
+  readonly services: ServiceRoutes;
+  readonly cores: JoinCores;
+  readonly people: PeopleGate | undefined;
+}
+
 function createProxy(
-  { world, log, own, trouble, proxySenders, recordRelay, tunnels, mesh }: GatewayDeps,
-  services: ServiceRoutes,
-  cores: JoinCores,
+  { world, log, own, trouble, proxySenders, recordRelay }: GatewayDeps,
+  { services, cores, people }: ProxyParts,
   paths: PathFinder | undefined,
   sites?: SitePaths,
 ): GatewayProxy {
   const loopback = own.find(({ host }) => isIpv4Loopback(host))?.host;
-  const { readRoots } = mesh;
-  const people =
-    tunnels &&
-    readRoots &&
-    new PeopleGate({
-      ...{ world, log, readRoots },
-      ownIdentity: async () => (await tunnels.trust.material()).identity,
-    });
   return new GatewayProxy({
     people,
     network: world.network,

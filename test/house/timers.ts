@@ -3,7 +3,7 @@ export const TIMERS: Readonly<Record<string, string>> = {
   'It belongs to one connection or stream: a heartbeat, a pace, or the limit of a wait. These come in thousands.': `
     src/api/dns/recursors:1 src/api/dns/tcp-connection:2 src/api/http/client-connections:1 src/api/http/half-closed:3
     src/api/http/http1/connection:1 src/api/http/http2:1 src/api/http/server:3 src/federation/gateway/connection:2
-    src/federation/gateway/hello-race:1 src/federation/gateway/metrics:1 src/federation/gateway/proxy:1
+    src/federation/gateway/hello-race:1 src/federation/gateway/metrics:1 src/federation/gateway/people:1 src/federation/gateway/proxy:1
     src/federation/gateway/site-calls:4 src/federation/gateway/traffic:1 src/model/calls/recorder:1 src/mesh/proxy/call-times:1 src/federation/joining/channel:1
     src/federation/joining/redeem:1 src/federation/paths/far-dial:2 src/federation/paths/followed-trust:1
     src/federation/paths/relay-limits:1 src/federation/paths/tunnel:3 src/federation/sites/handshake:1

@@ -24,6 +24,8 @@ export interface MeshClient {
   readonly peers?: Watch<PeerTargets>;
   /** The roots of the mesh, by which the gateway recognizes people. Absent: it admits none. */
   readonly readRoots?: () => Promise<readonly string[]>;
+  /** The marks of withdrawn certificates. */
+  readonly withdrawnMarks?: Watch<ReadonlySet<string>>;
   /** Why one of these watches fails now; '' if none does. */
   problem(): string;
   /** The instances that accept mesh traffic: proxies, native services, terminating gateways. */
@@ -49,8 +51,12 @@ const NAMES_PAUSE_MS = 5_000;
  */
 const PEERS_PAUSE_MS = 250;
 
+/** For reads whose failure is no cause of a refused connection. */
+const UNCOUNTED: Outages = { failed: () => {}, read: () => {} };
+
 const roots = z.object({ TrustDomain: z.string() });
 const rootCertificates = z.object({ Roots: z.array(z.object({ RootCert: z.string() })) });
+const bars = z.object({ Marks: z.array(z.string()) });
 const names = z.nullable(z.record(z.string(), z.unknown()));
 const subset = z.object({ Filter: z.optional(z.string()), OnlyPassing: z.optional(z.boolean()) });
 const resolvers = z.nullable(
@@ -99,7 +105,7 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
     peers: (changed) =>
       agent.watch(
         api('GET /v1/internal/peering/routes', { stale: true }),
-        { failed: () => {}, read: () => {} },
+        UNCOUNTED,
         (body) => changed(parsePeerRoutes(body)),
         { waitS: WAIT_S, pauseMs: PEERS_PAUSE_MS },
       ),
@@ -107,6 +113,7 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
       const body = await agent.lookUp(api('GET /v1/connect/ca/roots', { stale: true }));
       return rootCertificates.parse(body).Roots.map(({ RootCert }) => RootCert);
     },
+    withdrawnMarks: (changed) => watchMarks(agent, changed),
     problem: () => [...problems.values()].join('; '),
     instances: async (service, filter) =>
       parseInstances(await agent.lookUp(connectPath(service, filter))),
@@ -123,6 +130,20 @@ export function createMeshClient(agent: AgentHttp): MeshClient {
           () => true,
           (error: unknown) => !(error instanceof UnexpectedStatusError && error.status === 403),
         ),
+  };
+}
+
+/** The leader's list goes on while the disk of the nearest server hangs, and that server's during an election. */
+function watchMarks(agent: AgentHttp, changed: (marks: ReadonlySet<string>) => void): () => void {
+  const lists = new Map<boolean, readonly string[]>();
+  const ends = [true, false].map((stale) =>
+    agent.watch(api('GET /v1/internal/connect/bars', { stale }), UNCOUNTED, (body) => {
+      lists.set(stale, bars.parse(body).Marks);
+      changed(new Set([...lists.values()].flat()));
+    }),
+  );
+  return () => {
+    for (const end of ends) end();
   };
 }
 

@@ -4,6 +4,8 @@
  * The gateway ends the outer TLS of a call, which shows that the caller has the certificate of a person.
  * The connection inside may then use the routes that only local sidecars have, above all those to sites.
  * It has the TLS of the mesh up to the service's sidecar, which decides whether the call is allowed.
+ * That sidecar may not learn of a withdrawal, as in a site whose disk is full. So the gateway too ends the
+ * connections of a withdrawn certificate.
  */
 
 import { textOf } from '../../base/errors/text.ts';
@@ -11,6 +13,7 @@ import { FairShare } from '../../base/fair-share.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { readIdentity } from '../../model/ca/identity.ts';
 import { senderOf } from '../../model/ip.ts';
+import { markOfSerial } from '../../model/withdrawals/mark.ts';
 import { RecentReads } from '../../wire/http/recent-reads.ts';
 import { discard } from '../../world/join.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -30,6 +33,9 @@ const SENDERS_MAX = 8_192;
 const HANDSHAKES_MAX = 512;
 /** The open connections of one person. A port for all services keeps up to 200. */
 const OF_ONE_PERSON_MAX = 1_024;
+/** Sidecars get this long to end withdrawn calls first, since only they count them and record the reason. */
+const SIDECARS_FIRST_MS = 2 * SECOND_MS;
+const WITHDRAWN = 'its certificate was withdrawn';
 /** The end of the name of each service in a datacenter, a site or a peer, and of no server. */
 const NAME_OF_SERVICE = /\.(internal|external)\.[\da-f-]{36}\.consul$/;
 
@@ -38,6 +44,8 @@ export interface PeopleGateDeps {
   readonly log: Log;
   readonly ownIdentity: () => Promise<TlsIdentity>;
   readonly readRoots: () => Promise<readonly string[]>;
+  /** Reports until the returned function is called. */
+  readonly watchMarks: (changed: (withdrawn: ReadonlySet<string>) => void) => () => void;
 }
 
 /** A connection in which a person has proved a certificate. */
@@ -53,6 +61,9 @@ export class PeopleGate {
   readonly #buckets = new Map<string, Bucket>();
   readonly #handshakes = new FairShare<ByteStream>(HANDSHAKES_MAX);
   readonly #openByPerson = new Map<string, number>();
+  readonly #open = new Map<ByteStream, { readonly person: string; readonly mark: string }>();
+  #withdrawn: ReadonlySet<string> = new Set();
+  #stopWatching: (() => void) | undefined;
   /** Begun at the first call, so that a gateway without people reads nothing for them. */
   #reads: RecentReads | undefined;
   /** The roots of the mesh, or why they have never been read. */
@@ -95,6 +106,21 @@ export class PeopleGate {
       .finally(() => this.#handshakes.remove(sender, plain));
   }
 
+  /** Must be called when the gateway stops. */
+  close(): void {
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
+  }
+
+  #endWithdrawn(marks: ReadonlySet<string>): void {
+    this.#withdrawn = marks;
+    for (const [stream, { person, mark }] of [...this.#open]) {
+      if (!marks.has(mark)) continue;
+      this.#warn('ended a connection of a laptop', person, { person, reason: WITHDRAWN });
+      stream.reset();
+    }
+  }
+
   async #secure(plain: ByteStream): Promise<ByteStream> {
     const { world, ownIdentity } = this.#deps;
     const [identity, caPem] = await Promise.all([ownIdentity(), this.#recentRoots()]).catch(
@@ -110,6 +136,9 @@ export class PeopleGate {
   }
 
   async #recentRoots(): Promise<readonly string[]> {
+    this.#stopWatching ??= this.#deps.watchMarks((marks) => {
+      this.#deps.world.clock.setTimeout(() => this.#endWithdrawn(marks), SIDECARS_FIRST_MS);
+    });
     if (this.#reads === undefined) {
       this.#reads = new RecentReads(this.#deps.world.clock);
       this.#reads.follow({
@@ -131,18 +160,20 @@ export class PeopleGate {
   /** Closes the stream and throws, unless it is that of a person who may open another one. */
   #count(stream: ByteStream): PersonArrival {
     const identity = readIdentity(stream.tls?.peer?.uris?.[0] ?? '');
+    const mark = markOfSerial(stream.tls?.peer?.serialNumber ?? '') ?? '';
     const person = identity?.kind === 'person' ? identity.name : undefined;
     const open = this.#openByPerson.get(person ?? '') ?? 0;
-    if (person === undefined || open >= OF_ONE_PERSON_MAX) {
+    const refuse = (reason: string): Error => {
       discard(stream);
-      throw new Error(
-        person === undefined
-          ? 'its certificate is not that of a person'
-          : `${person} has ${open} open connections`,
-      );
-    }
+      return new Error(reason);
+    };
+    if (person === undefined) throw refuse('its certificate is not that of a person');
+    if (this.#withdrawn.has(mark)) throw refuse(`${person}: ${WITHDRAWN}`);
+    if (open >= OF_ONE_PERSON_MAX) throw refuse(`${person} has ${open} open connections`);
+    this.#open.set(stream, { person, mark });
     this.#openByPerson.set(person, open + 1);
     const ended = (): void => {
+      this.#open.delete(stream);
       const left = (this.#openByPerson.get(person) ?? 0) - 1;
       if (left > 0) this.#openByPerson.set(person, left);
       else this.#openByPerson.delete(person);
