@@ -5,6 +5,7 @@
  */
 
 import { isRefusal } from '../../acl/errors.ts';
+import { printable } from '../../base/text/printable.ts';
 import type { Clock } from '../../world/world.ts';
 
 const MEBIBYTE = 1024 * 1024;
@@ -152,6 +153,6 @@ export class AuditStream {
       const isLong = typeof value === 'string' && value.length > lengthMax;
       line[name] = isLong ? `${value.slice(0, lengthMax)}…` : value;
     }
-    return `${JSON.stringify(line)}\n`;
+    return `${printable(JSON.stringify(line))}\n`;
   }
 }

@@ -5,7 +5,7 @@
 
 const OBEYED = /[\p{Cc}\p{Zl}\p{Zp}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
-/** `a\u001b[2Jb` for a name that would clear the screen. */
+/** `a\u001b[2Jb` for a name that would clear the screen. A line of JSON keeps its value. */
 export function printable(text: string): string {
   return text.replace(OBEYED, escaped);
 }

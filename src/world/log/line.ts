@@ -18,7 +18,8 @@ export function lineText(line: LogLine, nowMs: number, form: LineForm): string {
   );
   if (form === 'json') {
     const said = { '@level': line.level, '@message': line.text, '@module': module };
-    return `${JSON.stringify({ ...said, '@timestamp': time, ...Object.fromEntries(fields) })}\n`;
+    const json = JSON.stringify({ ...said, '@timestamp': time, ...Object.fromEntries(fields) });
+    return `${printable(json)}\n`;
   }
   const level = `[${TEXT_LEVELS[line.level]}]`.padEnd(LEVEL_WIDTH);
   const pairs = fields.map(([name, value]) => ` ${name}=${fieldText(value)}`).join('');

@@ -1,6 +1,7 @@
 /** Writes log lines with pino, as JSON lines: level, time, actor path, text, fields. */
 
 import { pino } from 'pino';
+import { printableLines } from '../../base/text/printable.ts';
 import { loggedError } from './line.ts';
 import { createLog, type Log, type LogLevel } from './log.ts';
 
@@ -11,7 +12,10 @@ export interface AdjustableLog extends Log {
 
 /** `write` takes whole lines. */
 export function createPinoLog(level: LogLevel, write: (line: string) => void): AdjustableLog {
-  const logger = pino({ level, base: null, serializers: { error: errorField } }, { write });
+  const logger = pino(
+    { level, base: null, serializers: { error: errorField } },
+    { write: (line: string) => write(printableLines(line)) },
+  );
   const log = createLog(({ level, actor, text, fields }) => {
     const bindings = actor === '' ? fields : { actor, ...fields };
     logger[level](bindings, text);

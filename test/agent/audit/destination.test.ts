@@ -158,3 +158,12 @@ it('begins a new pipe with a gap, and with the line that the old one has torn', 
     Array.from({ length: 702 }, (_, at) => at + 1),
   );
 });
+
+it('escapes what a terminal would obey', async () => {
+  const [path, name] = [join(folder, 'a.jsonl'), 'a\u009b2J\u202eb'];
+  const { stream } = await streamAt(path);
+  stream.add('http', { Object: name });
+  await stream.write();
+  const text = fs.readFileSync(path, 'utf8');
+  expect(text).toContain(String.raw`"Object":"a\u009b2J\u202eb"`);
+});

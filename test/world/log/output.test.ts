@@ -91,3 +91,16 @@ it.each([true, false])(
     ]);
   },
 );
+
+it('escapes in JSON what a terminal would obey', () => {
+  const name = 'a\u009b2J\u202eb\u2028\u007f';
+  const line: LogLine = { level: 'warn', actor: '', text: name, fields: { name } };
+  const lines = [lineText(line, NOW_MS, 'json')];
+  const stream = { writableLength: 0, write: (text: string) => lines.push(text), on() {} };
+  createOutputLog(stream, { now: () => NOW_MS }, { level: 'info' }).warn(name, { name });
+  expect(lines).toHaveLength(2);
+  for (const text of lines) {
+    expect(text).toMatch(/^[ -~]+\n$/);
+    expect(JSON.parse(text)).toMatchObject({ name });
+  }
+});
