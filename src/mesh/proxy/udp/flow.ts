@@ -77,8 +77,9 @@ export class Flow {
     this.#timer = this.#watchUse(end.idleMs);
   }
 
-  get quietMs(): number {
-    return this.#room.clock.monotonic() - this.#usedAtMs;
+  /** When it has last carried a datagram, by the monotonic clock. */
+  get usedAtMs(): number {
+    return this.#usedAtMs;
   }
 
   /** Takes a datagram from the socket. */
@@ -128,7 +129,7 @@ export class Flow {
 
   #watchUse(afterMs: number): TimerId {
     return this.#room.clock.setTimeout(() => {
-      const leftMs = Math.ceil(this.#end.idleMs - this.quietMs);
+      const leftMs = Math.ceil(this.#usedAtMs + this.#end.idleMs - this.#room.clock.monotonic());
       if (leftMs > 0) this.#timer = this.#watchUse(leftMs);
       else this.finish();
     }, afterMs);

@@ -35,7 +35,8 @@ export class UdpFlows {
     const { clock } = this.#room;
     let failedAtMs = Number.NEGATIVE_INFINITY;
     const begin = (remote: Endpoint, key: string): Flow | undefined => {
-      if (flows.size >= FLOW_LIMITS.flowsMax) endQuietest(flows.values());
+      if (flows.size >= FLOW_LIMITS.flowsMax)
+        endQuietest(flows.values(), clock.monotonic() - IN_USE_MS);
       if (flows.size >= FLOW_LIMITS.flowsMax) return void this.#room.dropped(TOO_MANY);
       const flow = new Flow(this.#room, {
         local: socket.endpoint,
@@ -105,17 +106,25 @@ export class UdpFlows {
       all.reduce((sum, { size }) => sum + size, 0) < FLOW_LIMITS.flowsMax;
     if (hasRoom()) return true;
     const ownSize = this.#toService.get(place)?.size ?? 0;
-    const flowsIn = (slots: ReadonlySet<Slot>) => [...slots].flatMap(({ flow }) => flow ?? []);
-    endQuietest(all.filter(({ size }) => size >= ownSize).flatMap(flowsIn));
+    const noSmaller = all.filter(({ size }) => size >= ownSize);
+    endQuietest(flowsIn(noSmaller), this.#room.clock.monotonic() - IN_USE_MS);
     const largest = all.reduce((most, one) => (one.size > most.size ? one : most));
-    if (!hasRoom() && largest.size > ownSize + 1) endQuietest(flowsIn(largest), -1);
+    if (!hasRoom() && largest.size > ownSize + 1)
+      endQuietest(flowsIn([largest]), Number.POSITIVE_INFINITY);
     return hasRoom();
   }
 }
 
+function flowsIn(places: readonly ReadonlySet<Slot>[]): readonly Flow[] {
+  const flows: Flow[] = [];
+  for (const slots of places) for (const { flow } of slots) if (flow) flows.push(flow);
+  return flows;
+}
+
 /** A resolver takes a new port for each question, so most flows are over long before they count as idle. */
-function endQuietest(flows: Iterable<Flow>, inUseMs = IN_USE_MS): void {
+function endQuietest(flows: Iterable<Flow>, usedBeforeMs: number): void {
   let quietest: Flow | undefined;
-  for (const flow of flows) if (flow.quietMs > (quietest?.quietMs ?? inUseMs)) quietest = flow;
+  for (const flow of flows)
+    if (flow.usedAtMs < (quietest?.usedAtMs ?? usedBeforeMs)) quietest = flow;
   quietest?.finish();
 }

@@ -1,7 +1,7 @@
 /** Goal: a flow keeps the borders of its datagrams, and drops and counts what is late or too much. */
 
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { FLOW_LIMITS, Flow } from '../../../../src/mesh/proxy/udp/flow.ts';
 import { UdpFlows } from '../../../../src/mesh/proxy/udp/flows.ts';
 import {
@@ -124,4 +124,22 @@ test('a place that keeps all flows to a service in use gives way to another, dow
   expect(await countOpened('peer:plant', 1)).toBe(1);
   expect(await countOpened('peer:kiosk', 1)).toBe(0);
   expect(await countOpened('peer:plant', flowsMax)).toBe(flowsMax / 2 - 1);
+});
+
+test('a datagram above the limit of flows does not read the clock for each flow', async () => {
+  const { simulation, world, dropped, room } = createFlow();
+  await simulation.settle(
+    new UdpFlows(world.network, world.clock, room.dropped).listen(HERE, () => {}),
+  );
+  const sendFromNewPorts = async (length: number) => {
+    const bind = () => world.network.bindUdp({ ...HERE, port: 0 }, { received: () => {} });
+    for (const socket of await simulation.settle(Promise.all(Array.from({ length }, bind))))
+      socket.send(Uint8Array.of(1), HERE);
+    await simulation.run(10);
+  };
+  await sendFromNewPorts(FLOW_LIMITS.flowsMax);
+  const reads = vi.spyOn(world.clock, 'monotonic');
+  await sendFromNewPorts(10);
+  expect(dropped).toHaveLength(10);
+  expect(reads.mock.calls.length).toBeLessThan(100);
 });
