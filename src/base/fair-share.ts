@@ -14,7 +14,8 @@ export class FairShare<Item> {
   readonly #holdings = new Map<string, Holding<Item>>();
   #size = 0;
 
-  constructor(sizeMax: number) {
+  /** Without a size, the user decides when the room is full, and asks `findYielding`. */
+  constructor(sizeMax = Number.POSITIVE_INFINITY) {
     this.#sizeMax = sizeMax;
   }
 
@@ -27,7 +28,11 @@ export class FairShare<Item> {
     holding.size += size;
     this.#size += size;
     const evicted: Item[] = [];
-    while (this.#size > this.#sizeMax) evicted.push(this.#evict());
+    while (this.#size > this.#sizeMax) {
+      const [largest, oldest] = this.findYielding() ?? [owner, item];
+      this.remove(largest, oldest);
+      evicted.push(oldest);
+    }
     return evicted;
   }
 
@@ -43,14 +48,17 @@ export class FairShare<Item> {
     return true;
   }
 
-  /** Among equals, it takes from the owner that came first. */
-  #evict(): Item {
-    let [largest, most] = ['', 0];
+  sizeOf(owner: string): number {
+    return this.#holdings.get(owner)?.size ?? 0;
+  }
+
+  /** The oldest item of the largest owner, if that holds more than `sizeAbove`. Among equals, the first owner yields. */
+  findYielding(sizeAbove = 0): readonly [owner: string, item: Item] | undefined {
+    let [largest, most]: [string | undefined, number] = [undefined, sizeAbove];
     for (const [owner, { size }] of this.#holdings) {
       if (size > most) [largest, most] = [owner, size];
     }
-    const oldest = this.#holdings.get(largest)?.items.keys().next().value as Item;
-    this.remove(largest, oldest);
-    return oldest;
+    if (largest === undefined) return undefined;
+    return [largest, this.#holdings.get(largest)?.items.keys().next().value as Item];
   }
 }

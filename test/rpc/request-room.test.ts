@@ -14,7 +14,7 @@ import { ManualClock } from '../support/world/manual-clock.ts';
 import { settle, streamPair } from '../support/world/stream-pair.ts';
 
 const take = (room: RequestRoom, decodedBytes: number, queryLength: number) =>
-  room.take({ decodedBytes, queryLength, hasToken: true, evict: () => {} })?.bytes ?? null;
+  room.take({ decodedBytes, queryLength, caller: 'valid', evict: () => {} })?.bytes ?? null;
 
 it.each([
   ['large queries', 'valid', [8_000, 4_000, 2_000, 1_500]],
@@ -137,4 +137,15 @@ it('closes the connection with the largest incomplete request when all together 
   }
   expect(closed).toEqual([60]);
   server.close();
+});
+
+it('a token that has filled the room with small queries gives way to others, down to an equal part', () => {
+  const room = new RequestRoom(10 * 8_192);
+  const evicted: string[] = [];
+  const wait = (caller: string): boolean =>
+    room.take({ decodedBytes: 0, queryLength: 1, caller, evict: () => evicted.push(caller) }) !==
+    null;
+  const count = (caller: string) => Array(20).fill(caller).filter(wait).length;
+  expect([count('guest'), count('gateway'), count('guest')]).toEqual([10, 5, 0]);
+  expect(evicted).toEqual(Array(5).fill('guest'));
 });

@@ -18,7 +18,7 @@ export interface TurnRules {
 /** The connection or stream of a request. */
 export interface TokenListener {
   /** As `MemoryShare.noteToken`. */
-  noteToken?(hasToken: boolean): void;
+  noteToken?(token: string): void;
 }
 
 type Client = Pick<HttpRequest, 'headers' | 'remoteAddress' | 'signal' | 'onDisconnect'> &
@@ -35,7 +35,7 @@ export function answerInTurn(
   if (world === undefined) return answer();
   const sent = hasOwnTurns === undefined ? '' : readSentToken(client.headers, search);
   const token = sent !== '' && hasOwnTurns?.(sent) ? sent : '';
-  client.noteToken?.(token !== '');
+  client.noteToken?.(token);
   return findFairQueue(world.clock).admit(
     createClientJob(token, client.remoteAddress, meter),
     (start) => {

@@ -1,14 +1,16 @@
 /**
  * The memory that all open requests of an agent may take together, whatever their addresses. At the
  * limit the largest requests are ended, first those without a token, so that small ones are always served.
+ * Among small ones, the token or address that holds the most loses its oldest.
  */
 
+import { FairShare } from '../../base/fair-share.ts';
 import { heapBytesMax } from '../../world/heap.ts';
 import { type BodyLimit, HttpError } from './message.ts';
 
 /** The estimates are rough, and the store and the caches need the same heap. */
 const PART_OF_HEAP = 1 / 4;
-/** A request below 2^16 bytes is never refused: an older one ends in its place. */
+/** A request below 2^16 bytes is never refused: another one ends in its place. */
 const SMALL_RANK_MAX = 16;
 /** Sizes have the ranks up to this one, which is added for a larger request without a token. */
 const ANONYMOUS_RANK = 32;
@@ -84,8 +86,8 @@ export class KeptPieces {
 export interface MemoryShare {
   /** Sets the amount. `false`: there is no room, and the earlier amount still counts. */
   hold(bytes: number): boolean;
-  /** Says whether the request that has begun has a token. Until then it has none. */
-  noteToken(hasToken: boolean): void;
+  /** Names the valid token of the request that has begun, or ''. Until then it has none. */
+  noteToken(token: string): void;
   /** For good: later amounts are refused. */
   release(): void;
 }
@@ -94,15 +96,16 @@ interface Holder {
   readonly address: string;
   readonly end: () => void;
   bytes: number;
-  hasToken: boolean;
+  token: string;
   isReleased: boolean;
 }
 
 export class RequestMemory {
   readonly #bytesMax: number;
   readonly #refused: (address: string, why: string) => void;
-  /** By `rankOf`; in each set the oldest is first. */
+  /** The large ones by `rankOf`; in each set the oldest is first. */
   readonly #ranks = Array.from({ length: 2 * ANONYMOUS_RANK + 1 }, () => new Set<Holder>());
+  readonly #small = new FairShare<Holder>();
   #bytes = 0;
 
   constructor(refused: (address: string, why: string) => void, bytesMax = requestBytesMax()) {
@@ -116,10 +119,10 @@ export class RequestMemory {
 
   /** `end` is called when another request needs the room. It must drop all that the share counts. */
   share(address: string, end: () => void): MemoryShare {
-    const holder = { address, end, bytes: 0, hasToken: false, isReleased: false };
+    const holder = { address, end, bytes: 0, token: '', isReleased: false };
     return {
       hold: (bytes) => this.#hold(holder, bytes),
-      noteToken: (hasToken) => this.#set(holder, holder.bytes, hasToken),
+      noteToken: (token) => this.#set(holder, holder.bytes, token),
       release: () => this.#release(holder),
     };
   }
@@ -127,7 +130,7 @@ export class RequestMemory {
   #hold(holder: Holder, bytes: number): boolean {
     if (holder.isReleased) return false;
     while (this.#bytes - holder.bytes + bytes > this.#bytesMax) {
-      const other = this.#yielding(holder, rankOf(bytes, holder.hasToken));
+      const other = this.#yielding(holder, rankOf(bytes, holder.token));
       const mebibytes = Math.round(this.#bytesMax / 2 ** 20);
       const why = `all open requests together may take ${mebibytes} MiB; a larger heap (--max-old-space-size) allows more`;
       this.#refused((other ?? holder).address, why);
@@ -142,11 +145,14 @@ export class RequestMemory {
   /** The holder that must end so that `holder` can reach `rank`. */
   #yielding(holder: Holder, rank: number): Holder | undefined {
     // Large requests that ended each other would all be read, and none answered.
-    const least = rank <= SMALL_RANK_MAX ? 1 : rank + 1;
-    for (let at = this.#ranks.length - 1; at >= least; at--) {
+    for (let at = this.#ranks.length - 1; at > Math.max(rank, SMALL_RANK_MAX); at--) {
       for (const other of this.#ranks[at] ?? []) if (other !== holder) return other;
     }
-    return undefined;
+    if (rank > SMALL_RANK_MAX) return undefined;
+    const wasSmall = this.#small.remove(callerOf(holder), holder);
+    const other = this.#small.findYielding()?.[1];
+    if (wasSmall) this.#small.add(callerOf(holder), holder, holder.bytes);
+    return other;
   }
 
   #release(holder: Holder): void {
@@ -154,19 +160,25 @@ export class RequestMemory {
     this.#set(holder, 0);
   }
 
-  #set(holder: Holder, bytes: number, hasToken = holder.hasToken): void {
-    const before = rankOf(holder.bytes, holder.hasToken);
-    const rank = rankOf(bytes, hasToken);
-    holder.hasToken = hasToken;
+  #set(holder: Holder, bytes: number, token = holder.token): void {
+    if (bytes === holder.bytes && token === holder.token) return;
+    const before = rankOf(holder.bytes, holder.token);
+    const rank = rankOf(bytes, token);
+    if (before <= SMALL_RANK_MAX) this.#small.remove(callerOf(holder), holder);
+    else if (rank !== before) this.#ranks[before]?.delete(holder);
     this.#bytes += bytes - holder.bytes;
     holder.bytes = bytes;
-    if (rank === before) return;
-    this.#ranks[before]?.delete(holder);
-    if (rank > 0) this.#ranks[rank]?.add(holder);
+    holder.token = token;
+    if (rank > SMALL_RANK_MAX) this.#ranks[rank]?.add(holder);
+    else if (rank > 0) this.#small.add(callerOf(holder), holder, bytes);
   }
 }
 
-function rankOf(bytes: number, hasToken: boolean): number {
+function callerOf({ token, address }: Holder): string {
+  return token || address;
+}
+
+function rankOf(bytes: number, token: string): number {
   const digits = bytes >= 2 ** 31 ? 32 : 32 - Math.clz32(bytes);
-  return hasToken || digits <= SMALL_RANK_MAX ? digits : digits + ANONYMOUS_RANK;
+  return token !== '' || digits <= SMALL_RANK_MAX ? digits : digits + ANONYMOUS_RANK;
 }

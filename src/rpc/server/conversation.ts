@@ -286,10 +286,11 @@ class Conversation {
 
   #takeRoom(token: string, decodedBytes: number, length: number): RoomShare | null | undefined {
     const { room, hasOwnTurns } = this.#options;
+    const known = token !== '' && hasOwnTurns?.(token) ? token : undefined;
     return room?.take({
       decodedBytes,
       queryLength: this.#blockingQuery ? length : 0,
-      hasToken: hasOwnTurns === undefined || (token !== '' && hasOwnTurns(token)),
+      caller: hasOwnTurns === undefined ? '' : known,
       evict: this.#evictQuery,
     });
   }

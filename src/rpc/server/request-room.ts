@@ -2,8 +2,10 @@
  * The memory that the streams, requests and gRPC calls of the server port may take together. A blocking query
  * or a subscription holds its part for minutes, and any client of any agent can send one. So when the room is
  * full, those without a token are ended for requests that have one, and large ones for smaller requests.
+ * Among small blocking queries with a token, the token that holds the most gives way to the others.
  */
 
+import { FairShare } from '../../base/fair-share.ts';
 import type { CallerKind, CallRoom } from '../../wire/grpc/budget.ts';
 import { heapBytesMax } from '../../world/heap.ts';
 import { SERVER_RATE_EXCEEDED } from '../errors.ts';
@@ -38,7 +40,8 @@ export interface RoomRequest {
   readonly decodedBytes: number;
   /** The encoded length of a blocking query; 0 for other requests. */
   readonly queryLength: number;
-  readonly hasToken: boolean;
+  /** The request's token, or '' without ACLs; `undefined` if it has no valid one. */
+  readonly caller: string | undefined;
   /** Ends the blocking query, because its room has gone to another request. */
   readonly evict: () => void;
 }
@@ -48,6 +51,8 @@ export interface RoomShare {
   bytes: number;
   /** A blocking query gives way to all requests of a lower rank. */
   readonly rank: number;
+  /** Set for a small blocking query with a token. */
+  readonly owner?: string | undefined;
   readonly evict: () => void;
 }
 
@@ -57,6 +62,7 @@ export class RequestRoom implements CallRoom {
   /** The blocking queries and gRPC calls that may have to give way, by rank; in each set the oldest is first. */
   readonly #evictable = new Map<number, Set<RoomShare>>();
   #evictableBytes = 0;
+  readonly #smallQueries = new FairShare<RoomShare>();
 
   constructor(bytesMax = Math.floor(heapBytesMax() * PART_OF_HEAP)) {
     this.#bytesMax = bytesMax;
@@ -69,14 +75,16 @@ export class RequestRoom implements CallRoom {
   }
 
   /** Returns the share for `release`, or `null` if there is no room. */
-  take({ decodedBytes, queryLength, hasToken, evict }: RoomRequest): RoomShare | null {
+  take({ decodedBytes, queryLength, caller, evict }: RoomRequest): RoomShare | null {
     const { lengthMin, bytesEach } = LONG_QUERY;
     const own = decodedBytes + Math.max(queryLength - lengthMin, 0) * bytesEach;
     const use = queryLength === 0 && own <= SMALL_BYTES_MAX ? 'short' : 'lasting';
-    const rank = computeRank(queryLength > 0 ? own : 0, hasToken);
-    const share = { bytes: own + REQUEST_BYTES, rank, evict };
-    if (!this.#take(share.bytes, use, rank)) return null;
-    if (queryLength > 0) this.#noteEvictable(share);
+    const rank = computeRank(queryLength > 0 ? own : 0, caller !== undefined);
+    const owner = queryLength > 0 && rank === 0 ? caller : undefined;
+    const share = { bytes: own + REQUEST_BYTES, rank, owner, evict };
+    if (!this.#take(share.bytes, use, rank, rank === 0 ? caller : undefined)) return null;
+    if (owner !== undefined) this.#smallQueries.add(owner, share, share.bytes);
+    else if (queryLength > 0) this.#noteEvictable(share);
     return share;
   }
 
@@ -85,6 +93,7 @@ export class RequestRoom implements CallRoom {
     const sameRank = this.#evictable.get(share.rank);
     if (sameRank?.delete(share)) this.#evictableBytes -= share.bytes;
     if (sameRank?.size === 0) this.#evictable.delete(share.rank);
+    if (share.owner !== undefined) this.#smallQueries.remove(share.owner, share);
     this.free(share.bytes);
     share.bytes = 0;
   }
@@ -119,16 +128,23 @@ export class RequestRoom implements CallRoom {
     this.#evictableBytes += bytes;
   }
 
-  #take(bytes: number, use: keyof typeof EXCESS, rank: number): boolean {
+  #take(bytes: number, use: keyof typeof EXCESS, rank: number, caller?: string): boolean {
     while (bytes > this.#left + this.#bytesMax * EXCESS[use]) {
       const highest = Math.max(...this.#evictable.keys());
-      const [oldest] = this.#evictable.get(highest) ?? [];
-      if (oldest === undefined || highest <= rank) return false;
+      const [oldest = this.#findGreedy(caller, bytes)] =
+        highest > rank ? (this.#evictable.get(highest) ?? []) : [];
+      if (oldest === undefined) return false;
       this.release(oldest);
       oldest.evict();
     }
     this.#left -= bytes;
     return true;
+  }
+
+  /** The oldest small query of a token that holds more than `caller` would with `bytes`. */
+  #findGreedy(caller: string | undefined, bytes: number): RoomShare | undefined {
+    if (caller === undefined) return undefined;
+    return this.#smallQueries.findYielding(this.#smallQueries.sizeOf(caller) + bytes)?.[1];
   }
 }
 

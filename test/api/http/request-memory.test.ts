@@ -38,6 +38,22 @@ it('never holds more than its limit, counts exactly, and never refuses a small r
   await fc.assert(property, { seed: 1 });
 });
 
+it.each([
+  ['a token from many addresses', (at: number) => `10.0.0.${at % 250}`, 'guest'],
+  ['an address', () => '10.0.0.1', ''],
+])('the small requests of %s end only each other', (_, addressOf, guest) => {
+  const memory = new RequestMemory(() => {}, LIMIT);
+  const ended = new Set<string>();
+  const wait = (address: string, token: string, bytes: number): void => {
+    const share = memory.share(address, () => ended.add(token));
+    expect(share.hold(bytes)).toBe(true);
+    share.noteToken(token);
+  };
+  for (let at = 0; at < 20; at++) wait('127.0.0.1', 'gateway', 3 * REQUEST_BYTES);
+  for (let at = 0; at < 1_000; at++) wait(addressOf(at), guest, REQUEST_BYTES);
+  expect([...ended]).toEqual([guest]);
+});
+
 let waiting = 0;
 const ROUTES: readonly Route<null>[] = [
   {

@@ -20,7 +20,12 @@ async function subscribe(client: Http2Client, token: string, length = 1) {
 }
 
 const takeQuery = (room: RequestRoom, hasToken: boolean) =>
-  room.take({ decodedBytes: 1_000, queryLength: 100, hasToken, evict: () => {} });
+  room.take({
+    decodedBytes: 1_000,
+    queryLength: 100,
+    caller: hasToken ? 'valid' : undefined,
+    evict: () => {},
+  });
 
 async function subscribeUntilRefused(client: Http2Client, token: string, lengths: number[]) {
   for (const length of lengths) while ((await subscribe(client, token, length)).status() === null);

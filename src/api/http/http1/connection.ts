@@ -186,8 +186,8 @@ export class Http1Connection implements RequestConnection, BatchedConnection, Ma
     this.#handlerBytes += bytes;
   }
 
-  noteToken(hasToken: boolean): void {
-    this.#share?.noteToken(hasToken);
+  noteToken(token: string): void {
+    this.#share?.noteToken(token);
   }
 
   #bytes(): number {

@@ -24,7 +24,7 @@ export interface RequestConnection {
   readOn(): void;
   /** As `HttpRequest.hold`. */
   hold(bytes: number): void;
-  noteToken(hasToken: boolean): void;
+  noteToken(token: string): void;
 }
 
 export class Http1Request implements RawRequest {
@@ -74,8 +74,8 @@ export class Http1Request implements RawRequest {
     this.#connection.hold(bytes);
   }
 
-  noteToken(hasToken: boolean): void {
-    this.#connection.noteToken(hasToken);
+  noteToken(token: string): void {
+    this.#connection.noteToken(token);
   }
 
   get contentLength(): number | null {
