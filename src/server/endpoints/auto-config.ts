@@ -161,7 +161,7 @@ async function certificatesFor(
   if (CSR !== '') requireConnect(deps);
   if (!deps.connect.enabled) return {};
   const { datacenter: Datacenter } = deps;
-  const Certificate = CSR === '' ? null : sentCertificate(await sign(CSR));
+  const Certificate = CSR === '' ? null : sentCertificate(await sign('', CSR));
   const roots = await deps.rpc.call(CONNECT_CA_ROOTS, DCSpecificRequest.of({ Datacenter }));
   return {
     Certificate,

@@ -68,7 +68,7 @@ export function connectCaEndpoints(deps: CaDeps & ChangesCa): readonly ServedMet
       const applicant = storesOwnRows(deps)
         ? identifyApplicant(deps, request.CSR, request.Token)
         : undefined;
-      const issued = await signLimited(request.CSR, applicant);
+      const issued = await signLimited(request.Token, request.CSR, applicant);
       if (applicant !== undefined) await noteHolder(deps, applicant, issued);
       return issued;
     }),
@@ -80,7 +80,7 @@ export function connectCaEndpoints(deps: CaDeps & ChangesCa): readonly ServedMet
       // Vault would choose a mark that nobody notes.
       const terms = config !== null && !isVault(config) && findRenewalTerms(deps, CSR, Token);
       if (!terms) throw new RpcError(NOT_RENEWABLE);
-      return signLimited(CSR, terms, randomLeafNumbers(deps.random, view.appliedIndex));
+      return signLimited(Token, CSR, terms, randomLeafNumbers(deps.random, view.appliedIndex));
     }),
 
     serve(CONNECT_CA_CONFIGURATION_GET, async (request) => {
@@ -108,21 +108,29 @@ export function connectCaEndpoints(deps: CaDeps & ChangesCa): readonly ServedMet
   ];
 }
 
-/** Signs certificate requests (PEM) at the rate that the settings of the CA allow. */
+/** Signs certificate requests (PEM) at the rate that the settings of the CA allow. Callers share it fairly. */
 export function leafSigner(
   deps: CaDeps,
-): (requestPem: string, terms?: LeafTerms, numbers?: LeafDeps['numbers']) => Promise<IssuedCert> {
+): (
+  caller: string,
+  requestPem: string,
+  terms?: LeafTerms,
+  numbers?: LeafDeps['numbers'],
+) => Promise<IssuedCert> {
   const { store, raftApply, clock, random, world, datacenter, domain } = deps;
   const limit = new RequestLimit(clock);
   const counted = new LeafNumbers(deps);
-  return async (requestPem, terms, numbers = counted) => {
+  return async (caller, requestPem, terms, numbers = counted) => {
     const config = caConfiguration(deps.store.view()).result;
     const { primary } = deps.connect;
     const how = { store, raftApply, clock, random, world, datacenter, domain, numbers, primary };
-    return limit.run(readProviderConfig(config?.Config ?? null), () =>
-      config !== null && isVault(config)
-        ? signLeafInVault(how, config, requestPem, terms)
-        : signLeaf(how, requestPem, terms),
+    return limit.run(
+      readProviderConfig(config?.Config ?? null),
+      () =>
+        config !== null && isVault(config)
+          ? signLeafInVault(how, config, requestPem, terms)
+          : signLeaf(how, requestPem, terms),
+      caller,
     );
   };
 }

@@ -29,7 +29,8 @@ export function personSigner(deps: CaDeps) {
     requireOnly(URI, CSR);
     const applicant = applicantOfSession(view, session.AccessorID, identity);
     const untilMs = Math.min(deps.clock.now() + CERTIFICATE_MS, endOfSession(session));
-    const issued = await sign(CSR, { mark: applicant.mark, untilMs, personUri: URI });
+    const terms = { mark: applicant.mark, untilMs, personUri: URI };
+    const issued = await sign(identity.name, CSR, terms);
     await noteHolder(deps, applicant, issued);
     const { CertPEM, SerialNumber } = issued;
     const LeftMs = Math.max(0, Math.floor(periodOf(CertPEM).untilMs - deps.clock.now()));

@@ -108,3 +108,17 @@ it('signs at most the configured number at a time', async () => {
   await clock.advance(600);
   expect(await late).toBe(RATE_LIMITED);
 });
+
+it('lets no caller keep others from the rate, and keeps that rate', async () => {
+  const clock = new ManualClock();
+  const limit = new RequestLimit(clock);
+  const ask = (caller: string) =>
+    limit
+      .run({ requestsPerSecond: 10, requestsAtOnce: 0 }, async () => clock.monotonic(), caller)
+      .catch(() => 'refused');
+  const greedy = Promise.all(Array.from({ length: 7 }, () => ask('eve')));
+  const others = Promise.all(['ann', 'bob', 'ann', 'eve', 'ann'].map(ask));
+  await clock.advance(1000);
+  expect(await others).toEqual([500, 400, 300, 'refused', 'refused']);
+  expect(await greedy).toEqual([0, 100, 200, 'refused', 'refused', 'refused', 'refused']);
+});
