@@ -174,7 +174,7 @@ export function restoredGuard(deps: ReadDeps, acls: ServerAcls): TokenResolver {
 /** Duties of the leader for tokens. In secondaries replication removes the global ones. */
 export function tokenDuties(
   { plan, role, world, log }: Foundation,
-  { store, raftApply }: ConsensusParts,
+  { store, raftApply, consensus }: ConsensusParts,
   clockCheck: ClockCheck,
 ): readonly ChildSpec[] {
   if (!plan.acls.enabled) return [];
@@ -194,6 +194,7 @@ export function tokenDuties(
       world,
       store,
       raftApply,
+      consensus,
       ownsGlobalTokens: role.isPrimary,
     }),
   ];

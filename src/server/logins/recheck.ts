@@ -37,7 +37,7 @@ import type { StoreReader } from '../../state/store/view.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Clock } from '../../world/world.ts';
 import type { OpenMethods } from '../endpoints/acl/auth-methods.ts';
-import type { Needs, RaftApply } from '../endpoints/deps.ts';
+import type { ConsensusAccess, Needs, RaftApply } from '../endpoints/deps.ts';
 import { reviseSession } from '../people/revision.ts';
 
 /** Somebody whom the provider has disabled keeps access for at most so long. */
@@ -56,6 +56,7 @@ const DEFINITE: ReadonlySet<string> = new Set([
 export interface RecheckDeps extends Needs<'clockCheck'> {
   readonly store: StoreSource;
   readonly raftApply: RaftApply;
+  readonly consensus: Pick<ConsensusAccess, 'verifyLeader'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly open: OpenMethods;
@@ -178,6 +179,8 @@ async function reasonToEnd(
   if (!isSameClient) return 'the auth method has another provider or client now';
   const keep = (changes: Partial<StoredGrant>) =>
     writeRecord(deps.raftApply, ROWS.grants.at(grant.AccessorID), { ...grant, ...changes });
+  // After a pause, another leader may have used this token, and a provider may take its second use for theft.
+  await deps.consensus.verifyLeader();
   let RefreshToken = grant.RefreshToken;
   try {
     const refreshed = await oidc.refresh(grant.Flow, grant.Subject, grant.RefreshToken);

@@ -18,9 +18,10 @@ export async function startLoginLab(seed: number, count: number) {
   const log = createMemoryLog();
   const addresses = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}`);
   const issuers = new Map<string, Issuer>();
-  const worlds = addresses.map(
-    (address, at) => simulation.host({ name: `h${at}`, addresses: [address] }).world,
+  const hosts = addresses.map((address, at) =>
+    simulation.host({ name: `h${at}`, addresses: [address] }),
   );
+  const worlds = hosts.map(({ world }) => world);
   const starting = worlds.map(async (world, at) => {
     await serveIssuers(world.network, issuers);
     const config = `
@@ -40,6 +41,7 @@ export async function startLoginLab(seed: number, count: number) {
 
   const lab = {
     simulation,
+    hosts,
     log,
     /** The server that gets the requests. */
     at: 0,

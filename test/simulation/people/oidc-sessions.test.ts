@@ -115,6 +115,22 @@ it.each(seeds([1, 2]))('goes on through elections, with seed %i', async (seed) =
   await lab.stop();
 });
 
+it('a leader that was frozen uses no refresh token that its successor has used', async () => {
+  const lab = await startLoginLab(1, 3);
+  const issuer = await lab.addMethod('sso');
+  await lab.logIn('sso');
+  const leader = Number((await lab.json('GET status/leader')).split(/[.:]/)[3]) - 1;
+  await lab.simulation.run(9 * MINUTE_MS);
+  // It resumes before any news of its successor arrives.
+  lab.simulation.network.isolate(`h${leader}`);
+  lab.hosts[leader]?.freeze(3 * MINUTE_MS);
+  await lab.simulation.run(5 * MINUTE_MS);
+  // Some providers take a second use for theft, and end the session.
+  expect(issuer.asked.filter(({ form }) => 'refresh_token' in form)).toHaveLength(1);
+  lab.simulation.network.heal();
+  await lab.stop();
+});
+
 it('ends a thousand sessions that are due together in time', async () => {
   const lab = await startLoginLab(1, 1);
   const issuer = await lab.addMethod('sso');
