@@ -68,22 +68,23 @@ At a hub, -datacenter lets the servers of an untrusted site try their calls.`,
 }
 
 async function tryOnHost(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
-  const calls = await callsOf(api, flags);
-  return tryAll(api, [{ api, node: '', calls }], flags, terminal);
+  return tryAll(api, [await readHost(api, '', flags)], flags, terminal);
 }
 
-/** Without `-node`, each server tries its own ports. A call without a port is tried by the first. */
+/** Without `-node`, each server tries its own ports. A call without a port is tried by one, if possible by a host of its caller. */
 async function tryInSite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<number> {
   const named = flags.string('node');
   const { servers, others } = named ? { servers: [named], others: [] } : await listSiteNodes(api);
   const hosts: Host[] = [];
-  for (const node of servers) {
-    const own = inSite(api, api.datacenter ?? '', node);
-    hosts.push({ api: own, node, calls: await callsOf(own, flags) });
-  }
+  for (const node of servers)
+    hosts.push(await readHost(inSite(api, api.datacenter ?? '', node), node, flags));
   terminal.err(describeUnasked('Not tried from', others));
   const withPorts = hosts.filter(({ calls }) => calls.some((call) => 'Kind' in call));
-  const able = hosts.filter(({ calls }) => calls.length > 0);
+  const hasCaller = ({ calls, callers }: Host) =>
+    Number(calls.some(({ As }) => callers.includes(As)));
+  const able = hosts
+    .filter(({ calls }) => calls.length > 0)
+    .sort((a, b) => hasCaller(b) - hasCaller(a));
   return tryAll(api, withPorts.length > 0 ? withPorts : able.slice(0, 1), flags, terminal);
 }
 
@@ -91,7 +92,15 @@ interface Host {
   readonly api: AgentApi;
   /** Empty for the agent of the command. */
   readonly node: string;
-  readonly calls: Awaited<ReturnType<typeof callsOf>>;
+  /** The names under which its ports call. */
+  readonly callers: readonly string[];
+  readonly calls: ReturnType<typeof callsOf>;
+}
+
+async function readHost(api: AgentApi, node: string, flags: Flags): Promise<Host> {
+  if (flags.rest.length > 1) throw new UsageError('Give one name or port.');
+  const reached = await sidecarsOf(api, 'reach');
+  return { api, node, callers: reached.map(({ As }) => As), calls: callsOf(reached, flags) };
 }
 
 async function tryAll(api: AgentApi, hosts: readonly Host[], flags: Flags, terminal: Terminal) {
@@ -104,7 +113,9 @@ async function tryAll(api: AgentApi, hosts: readonly Host[], flags: Flags, termi
   const tried = [];
   const judged = all.some(({ call }) => 'Kind' in call) ? await declaredCalls(api) : [];
   for (const { host, call } of all) {
-    const asked = { service: call.Service, as: call.As, in: call.Datacenter };
+    // The readers of a site may ask only with this, and it must come before the others.
+    const existing = host.node !== '' && host.callers.includes(call.As);
+    const asked = { existing, service: call.Service, as: call.As, in: call.Datacenter };
     const hops = (await host.api.read('GET /v1/agent/troubleshoot/{service}', asked)) ?? [];
     const failed = hops.find(({ OK }) => !OK);
     const ends = { Source: call.As, Service: call.Service, Place: call.Datacenter };
@@ -133,11 +144,9 @@ async function tryAll(api: AgentApi, hosts: readonly Host[], flags: Flags, termi
   return tried.every(({ Works }) => Works) ? 0 : CALL_FAILS;
 }
 
-async function callsOf(api: AgentApi, flags: Flags) {
-  const [which, ...more] = flags.rest;
-  if (more.length > 0) throw new UsageError('Give one name or port.');
+function callsOf(reached: Awaited<ReturnType<typeof sidecarsOf>>, flags: Flags) {
+  const [which] = flags.rest;
   const As = flags.string('as');
-  const reached = await sidecarsOf(api, 'reach');
   const found = reached.filter(
     (one) =>
       one.Service !== ALL_SERVICES &&

@@ -93,8 +93,12 @@ const FOR_READERS: readonly (keyof typeof REQUESTS)[] = [
   'GET /v1/health/node/',
 ];
 
+/** Any other caller would make the site sign a certificate, and store its holder. */
+const AS_EXISTING = /^[^?#]*\?(dc=[\w-]*&)?existing&/;
+
 /** Whether a person who may only read the site may ask this. A `Tail` would continue somebody's log. */
 export function isForReaders(request: AgentRequest): boolean {
   const key = findRequest(request);
+  if (key === 'GET /v1/agent/troubleshoot/' && !AS_EXISTING.test(request.Target)) return false;
   return request.Tail === '' && key !== undefined && FOR_READERS.includes(key);
 }

@@ -85,7 +85,7 @@ export interface Operations {
   'GET /v1/agent/services': { values: { filter?: Text }; body: null; reply: Readonly<Record<string, Schemas['AgentServiceOfAgent']>> };
   'GET /v1/agent/sidecars': { values: Record<string, never>; body: null; reply: readonly (Schemas['OwnSidecar'])[] };
   'PUT /v1/agent/token/{kind}': { values: { kind: string }; body: Schemas['AgentTokenInput']; reply: null };
-  'GET /v1/agent/troubleshoot/{service}': { values: { service: string; as?: Text; in?: Text }; body: null; reply: readonly (Schemas['CallHop'])[] };
+  'GET /v1/agent/troubleshoot/{service}': { values: { service: string; existing?: Flag; as?: Text; in?: Text }; body: null; reply: readonly (Schemas['CallHop'])[] };
   'GET /v1/agent/version': { values: Record<string, never>; body: null; reply: unknown };
   'GET /v1/callers': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: readonly (Schemas['CallerAddress'])[] };
   'GET /v1/calls': { values: { dc?: Text; since?: Text; service?: Text; caller?: Text; open?: Flag; collected?: Flag; federation?: Flag; limit?: Text }; body: null; reply: Schemas['CallList'] };

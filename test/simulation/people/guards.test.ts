@@ -94,6 +94,7 @@ test('a viewer looks into a clinic, and does nothing else', LONG, async () => {
     15_443,
     clinic,
   );
+  await scene.run(clinic, 'reach -as=nurse xray 15001', await scene.tokenOf(clinic));
   await people.pass(5 * SECOND_MS);
   const eve = await people.laptopOf('eve@example.com', ['viewers']);
   const at = (line: string, site = 'clinic-1') => line.replace('@@', `-datacenter=${site}`);
@@ -117,6 +118,7 @@ test('a viewer looks into a clinic, and does nothing else', LONG, async () => {
   for (const line of [
     'kv get @@ fleet/groups/clinics/ports',
     'kv put @@ a b',
+    'troubleshoot call @@ -as=invented xray',
     'intention create @@ nurse xray',
     'intention create @@ -for=1h nurse xray',
     'config list @@ -kind=service-defaults',
@@ -139,6 +141,13 @@ test('a viewer looks into a clinic, and does nothing else', LONG, async () => {
   ] as const) {
     expect.soft((await scene.hub.ask(eve.token, verb, path)).status, path).toBe(403);
   }
+  const invented = encodeURIComponent('/v1/agent/troubleshoot/xray?existing&as=invented');
+  expect((await scene.hub.ask(eve.token, 'PUT', agent + invented)).text).toContain(
+    'no port of this host calls as invented',
+  );
+  expect(await scene.run(scene.hub, at('troubleshoot call @@ -as=invented xray'))).toMatchObject({
+    text: expect.stringContaining('The call from invented'),
+  });
   await fleet.apply(clinicsFile(['clinic-1'], ['people:it'], PEOPLE.replace('clinic-*', 'shop-*')));
   expect((await eve.run(at('catalog nodes @@'))).text).toContain('Permission denied');
   expect(await eve.succeed(at('catalog nodes @@', 'shop-1'))).toContain('shop-1-box');

@@ -70,7 +70,7 @@ import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.
 import { routesOf } from '../operation.ts';
 import { tokenOf } from '../options.ts';
 import { ownApiClient } from '../own-api.ts';
-import { text } from '../parameters.ts';
+import { flag, text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
 import { decodedBody } from './body.ts';
 import { findCallerAddresses } from './own-sidecar-addresses.ts';
@@ -164,6 +164,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
         says: 'Tries a call of a service, and lists its hops up to the one that fails.',
         effect: ONLY_READS,
         parameters: {
+          existing: flag('Refuse a caller that has no port on this host.'),
           as: text('The calling service.'),
           in: text('The datacenter of the called one; the nearest unless given.'),
         },
@@ -428,6 +429,7 @@ async function troubleshoot(
   );
   const sidecar = ports[0] ?? own[0];
   if (sidecar !== undefined) requireControl(caller, sidecar);
+  else if (http.query.has('existing')) throw badRequest(`no port of this host calls as ${As}`);
   const agentToken = context.acls?.tokens.secret('agent') ?? '';
   // Without a permit, the first hop fails with the caller's token, and names the remedy.
   const token =
