@@ -37,6 +37,7 @@ import { UpstreamDialer } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
 import { FailedHop, type HopName } from './failed-hop.ts';
 import { probeSidecar } from './probes.ts';
+import { requireSameProtocol } from './protocols.ts';
 import { exposeFor, missingPlaceRemedy } from './site-remedies.ts';
 import { withStoppedService } from './stopped-behind-link.ts';
 import { judgeTimes, type Probed } from './times.ts';
@@ -86,6 +87,9 @@ export async function walkCall(deps: CallDeps, call: Call): Promise<readonly Cal
       throw new FailedHop('link', call.peer.LinkFault, advice`${call.peer.LinkRemedy}`);
     const dialer = new UpstreamDialer({ ...walk, needsEnvoy: () => {} });
     const target = await nearestTarget(walk, dialer, identity);
+    // A cluster peer does not tell which of its services are of UDP.
+    if (target.peer === undefined || call.peer?.IsLinked)
+      requireSameProtocol(call.ports, target.instances);
     const ifClosed = target.peer === undefined ? await intention(walk, target.service) : undefined;
     if (target.peer !== undefined) await peering(walk, target, target.peer);
     await gateway(walk, target);

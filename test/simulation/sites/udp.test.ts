@@ -44,9 +44,13 @@ test('requests and answers keep their borders, also after an outage, until they 
   expect(await fleet.succeed('reach -as=monitor snmp.clinic-1 1161/udp')).toContain(
     '127.0.0.1:1161/udp now leads',
   );
-  await fleet.succeed('reach -as=monitor snmp.clinic-1 1161');
   const [one, other] = [await bind(hub, 0), await bind(hub, 0)];
   await scene.eventually(async () => expect(await one.send('first')).toEqual(['first']));
+  expect(await fleet.succeed('troubleshoot call 1161/udp')).toContain('snmp.clinic-1 works');
+  await fleet.succeed('reach -as=monitor snmp.clinic-1 1161');
+  expect((await scene.run(hub, 'troubleshoot call snmp')).text).toMatch(
+    /fails at the port.*1161 is a port of TCP, and snmp is a service of UDP.*"mobius reach -remove 1161"/s,
+  );
   const texts = ['a', '', 'b'.repeat(60_000), 'c'];
   expect((await one.send(...texts)).sort()).toEqual(texts.toSorted());
   expect([await other.send('other'), one.got, device.senders.size]).toEqual([['other'], [], 2]);
