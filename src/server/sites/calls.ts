@@ -13,10 +13,12 @@ import { LINK_LIMITS } from '../../federation/sites/limits.ts';
 import { AnsweredError } from '../../federation/sites/link.ts';
 import { hubIn, type Site, siteNamed } from '../../federation/sites/records.ts';
 import type { SiteLinksView } from '../../federation/sites/view.ts';
+import { OWN_PROTOCOL } from '../../model/cluster/protocol.ts';
 import { SiteRequest } from '../../model/federation/site.ts';
 import type { RpcPool } from '../../rpc/client/pool.ts';
 import {
   isAboutSite,
+  isUnknownMethod,
   NO_LEADER,
   NO_PATH_TO_DATACENTER,
   NO_REMOTE_SERVER,
@@ -201,7 +203,12 @@ async function through(links: SiteLinksView, to: Destination, method: string, bo
     });
   } catch (cause) {
     const text = quoted(textOf(cause));
-    if (cause instanceof AnsweredError) throw new RpcError(says + text, { cause });
+    if (cause instanceof AnsweredError) {
+      const isTooNew = isUnknownMethod(text) || text.includes('invalid config key');
+      const isOlder = isTooNew && link.protocol < OWN_PROTOCOL;
+      const next = isOlder ? `. For this, upgrade ${far}, which runs an earlier release` : '';
+      throw new RpcError(says + text + next, { cause });
+    }
     throw new RpcError(`${NO_REMOTE_SERVER}: ${far} has not answered (${text})`, { cause });
   }
 }

@@ -234,3 +234,18 @@ describe('a call at a site', () => {
     expect(await withLinks(new Leader())).toBe(`${UNREACHABLE}: the hub hub is offline`);
   });
 });
+
+test.each([
+  [1, "rpc: can't find service Calls.List", true],
+  [1, 'invalid config key "Sources[1].ExpiresAt"', true],
+  [1, 'Permission denied', false],
+  [2, "rpc: can't find service Calls.List", false],
+])('a site of protocol %i that answers %s needs an upgrade: %s', async (protocol, text, needs) => {
+  const leader = new Leader();
+  const { link } = notingLink({ protocol, call: () => Promise.reject(new AnsweredError(text)) });
+  leader.end('shop', { link });
+  const failure = await callSite(leader.links(), SiteRequest.of({ Site: 'shop' }), NEVER).catch(
+    String,
+  );
+  expect(String(failure).includes('upgrade the site shop')).toBe(needs);
+});

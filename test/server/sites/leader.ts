@@ -219,7 +219,9 @@ export function endOf(more: Partial<SiteLinkEnd> = {}): SiteLinkEnd {
 }
 
 /** A link that notes what is opened in it, and keeps the far end of each stream. */
-export function notingLink(more: Partial<Pick<SiteLink, 'isSilent' | 'open' | 'call'>> = {}) {
+export function notingLink(
+  more: Partial<Pick<SiteLink, 'isSilent' | 'open' | 'call' | 'protocol'>> = {},
+) {
   const opened: string[] = [];
   const streams: TestStream[] = [];
   const open = (kind: string, party = '_') => {
