@@ -5,16 +5,22 @@
 
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import type { Address } from '../../federation/gateway/instances.ts';
 import type { AgentHttp } from '../../wire/http/agent-client.ts';
 import { api } from '../../wire/http/api.ts';
 import { RecentReads } from '../../wire/http/recent-reads.ts';
+import { within } from '../../world/within.ts';
 import type { Clock } from '../../world/world.ts';
 import type { Destination } from '../proxy/destinations.ts';
 import { ATTEMPTS_MAX } from '../proxy/dialer.ts';
 import type { UpstreamSettings } from '../proxy/settings.ts';
 import { type IsShared, SHARED_RENEWAL_MS, type UpstreamSource } from '../proxy/upstream.ts';
 
+/** A failed call waits so long for the hub to name its cause. */
+const FAULT_MS = 3 * SECOND_MS;
+
+const faultAnswer = z.object({ Fault: z.optional(z.string()) });
 const texts = z.nullable(z.array(z.string()));
 const targetsAnswer = z.object({
   Targets: z.array(
@@ -42,6 +48,7 @@ export class HubUpstream implements UpstreamSource {
   readonly #listGateways: HubUpstreamDeps['listGateways'];
   readonly #timeoutMs: number;
   readonly #lack: string;
+  readonly #askFault: () => Promise<unknown>;
   #targets: readonly Target[] = [];
   #problem = '';
 
@@ -52,6 +59,12 @@ export class HubUpstream implements UpstreamSource {
     this.#listGateways = listGateways;
     this.#timeoutMs = settings.connectTimeoutMs;
     this.#lack = `${place} has no service ${service} that you may call`;
+    const faultPath = api('GET /v1/internal/people/targets/{service}', {
+      service,
+      in: place,
+      fault: true,
+    });
+    this.#askFault = () => within(clock, FAULT_MS, () => agent.lookUp(faultPath));
     this.#reads = new RecentReads(clock);
     this.#reads.follow({
       ask: async () => targetsAnswer.parse(await agent.lookUp(path)),
@@ -86,6 +99,17 @@ export class HubUpstream implements UpstreamSource {
   async latestDestinations(): Promise<readonly Destination[]> {
     await this.#reads.settled();
     return this.#known;
+  }
+
+  /** A gateway that cannot deliver a call only resets it. */
+  async findFault(): Promise<string | undefined> {
+    if (this.#problem !== '') return undefined;
+    return (
+      this.#askFault()
+        .then((answer) => faultAnswer.parse(answer).Fault || undefined)
+        // The dialer then reports its own errors.
+        .catch(() => undefined)
+    );
   }
 
   get #known(): readonly Destination[] {

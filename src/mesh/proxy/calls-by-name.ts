@@ -122,7 +122,9 @@ export class CallsByName implements NamedCalls {
     }
     const command = inSentence(mobius('troubleshoot call', { as: caller }, called));
     // That command walks a call from the host of an agent, which a laptop is not.
-    const next = this.#isPerson ? '' : ` To find the cause, run ${command}.`;
+    const next = this.#isPerson
+      ? ` If that lasts, tell the operator of ${this.#deps.datacenter}.`
+      : ` To find the cause, run ${command}.`;
     return {
       kind: 'unreachable',
       text: `The call from ${caller} to ${called} has failed: ${textOf(error)}.${next}`,

@@ -200,6 +200,8 @@ export class UpstreamDialer {
     const latest = await upstream.latestDestinations(share);
     const second = await this.#dialAny(latest, dial);
     if (second !== undefined) return second;
+    const fault = await upstream.findFault?.();
+    if (fault !== undefined) throw new Error(fault);
     const lacks = latest.filter(({ hops }) => hops.length === 0).map(({ lack }) => lack);
     const failures = lacks.length < latest.length ? dial.problems : [];
     const problems = [...failures, ...lacks, ...upstream.problems];

@@ -36,7 +36,10 @@ export interface ProxyUpstreamDeps {
 export type UpstreamSource = Pick<
   ProxyUpstream,
   'problems' | 'destinations' | 'knownDestinations' | 'latestDestinations'
->;
+> & {
+  /** Asks why no destination has taken a call. Never rejects; `undefined` if that is not known. */
+  findFault?(): Promise<string | undefined>;
+};
 
 export class ProxyUpstream {
   readonly #reads: HttpUpstreamReads;

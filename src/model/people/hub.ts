@@ -1,7 +1,7 @@
 /** What a hub tells a laptop about itself, and about the way to a service. Not part of Consul. */
 
 import { bool, list, str, struct, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
-import { record } from '../record.ts';
+import { optional, record } from '../record.ts';
 
 export const PeopleHub = record('PeopleHub', {
   Datacenter: str,
@@ -29,6 +29,8 @@ export type CallTarget = TypeOf<typeof CallTarget>;
 export const CallTargets = record('CallTargets', {
   /** In the order of failover; empty also if the call is not allowed. */
   Targets: list(CallTarget),
+  /** If it was asked for: why none of them can take a call, with the next step. */
+  Fault: optional(str),
 });
 export type CallTargets = TypeOf<typeof CallTargets>;
 
@@ -36,6 +38,7 @@ export const CallTargetsRequest = struct({
   Datacenter: str,
   Service: str,
   Place: str,
+  WithFault: bool,
   Token: str,
   AllowStale: bool,
 });

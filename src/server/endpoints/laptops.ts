@@ -18,6 +18,7 @@ import { federationState } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { JoinDeps } from '../joining/host.ts';
 import { storedAuthority } from '../joining/records.ts';
+import { findCallFault } from '../people/call-faults.ts';
 import { type CallableDeps, listPersonCallables } from '../people/callable.ts';
 import { requireSession } from '../people/sessions.ts';
 
@@ -30,7 +31,10 @@ export function laptopEndpoints(deps: JoinDeps & CallableDeps): readonly ServedM
       const { Services, Silent } = await listPersonCallables(deps, session, { service, place });
       if (Silent.length > 0) throw new RpcError(`${Silent.join(', ')} has not answered`);
       const isListed = Services.some((one) => one.Service === service && one.Place === place);
-      return { Targets: isListed ? findTargets(deps, deps.store.view(), request) : [] };
+      const Targets = isListed ? findTargets(deps, deps.store.view(), request) : [];
+      const asked = request.WithFault ? Targets : [];
+      const faults = await Promise.all(asked.map((target) => findCallFault(deps, target)));
+      return { Targets, Fault: faults.includes('') ? '' : faults.join('; ') };
     }),
   ];
 }

@@ -163,7 +163,7 @@ export interface Operations {
   'GET /v1/internal/peering/roots': { values: { stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text; service?: Text }; body: null; reply: readonly (Readonly<{ PeerName: string; TrustDomain: string; RootPEMs: readonly (string)[] }>)[] };
   'GET /v1/internal/peering/routes': { values: { stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: readonly (Schemas['PeerRoute'])[] };
   'GET /v1/internal/people/hub': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag }; body: null; reply: Schemas['PeopleHub'] };
-  'GET /v1/internal/people/targets/{service}': { values: { service: string; dc?: Text; in?: Text }; body: null; reply: Schemas['CallTargets'] };
+  'GET /v1/internal/people/targets/{service}': { values: { service: string; dc?: Text; in?: Text; fault?: Flag }; body: null; reply: Schemas['CallTargets'] };
   'PUT /v1/internal/service-virtual-ip': { values: Record<string, never>; body: Schemas['AssignServiceManualVIPsRequestInput']; reply: Readonly<{ Found: boolean; UnassignedFrom: readonly (Readonly<{ ServiceName: Readonly<{ Name: string }>; Peer: string }>)[] | null }> };
   'PUT /v1/internal/traffic': { values: { dc?: Text }; body: Schemas['TrafficReportInput']; reply: null };
   'GET /v1/internal/ui/catalog-overview': { values: { dc?: Text; stale?: Flag; consistent?: Flag; leader?: Flag; max_stale?: Text; index?: Whole; wait?: Text }; body: null; reply: Readonly<{ Nodes: readonly (Readonly<{ Name?: string; Total: number; Passing: number; Warning: number; Critical: number }>)[] | null; Services: readonly (Readonly<{ Name?: string; Total: number; Passing: number; Warning: number; Critical: number }>)[] | null; Checks: readonly (Readonly<{ Name?: string; Total: number; Passing: number; Warning: number; Critical: number }>)[] | null }> };
@@ -341,7 +341,7 @@ export interface Schemas {
   CallSum: Readonly<{ Name: string; Calls: number; Open: number; Refused: number; Sent: number; Received: number; LastMs: number }>;
   CallSums: Readonly<{ Sums: readonly (Schemas['CallSum'])[] | null; Gaps: readonly (Schemas['CallRecord'])[] | null; IsFiltered: boolean; Begins: readonly (Schemas['Beginning'])[] | null; Missing: readonly (Schemas['MissingRecords'])[] | null }>;
   CallTarget: Readonly<{ Service: string; Place: string; ServerName: string; URIs: readonly (string)[] | null; RootPEMs: readonly (string)[] | null }>;
-  CallTargets: Readonly<{ Targets: readonly (Schemas['CallTarget'])[] | null }>;
+  CallTargets: Readonly<{ Targets: readonly (Schemas['CallTarget'])[] | null; Fault?: string }>;
   Callable: Readonly<{ Service: string; Place: string; IsAllowed: boolean; IsUdp: boolean }>;
   Callables: Readonly<{ Services: readonly (Schemas['Callable'])[] | null; Silent: readonly (string)[] | null }>;
   CallerAddress: Readonly<{ Caller: Schemas['CallerId']; Address: string; IsRetired: boolean }>;
