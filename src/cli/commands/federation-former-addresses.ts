@@ -31,6 +31,7 @@ const STATES: ReadonlyMap<string, string> = new Map(
     unreachable: 'cannot reach it',
     unconfirmed: 'has not learned it yet',
     invited: 'lacks it: use it soon, or invite again',
+    unasked: 'learn it at a login or a call',
     publishes: 'still publishes the former one',
   } satisfies Record<FollowerState, string>),
 );
@@ -39,6 +40,11 @@ const LIST = inSentence(mobius('federation former-addresses'));
 
 export function formerAddressCommands(disk: Disk): readonly Command[] {
   return [listCommand(disk), retireCommand(disk)];
+}
+
+function tellLaptops(address: string): string {
+  const login = inSentence(mobius('login', {}, address));
+  return printable(`Tell people and guests: a laptop that no longer finds the hub needs ${login}.`);
 }
 
 function explainEarlierLeader(error: unknown): never {
@@ -72,6 +78,7 @@ have answered, "mobius federation retire-address" closes the former one.`,
         return [
           printable(`The gateway of ${Node} has moved from ${Address} to ${MovedTo}.${closed}`),
           ...(rows.length === 0 ? [] : [columns([['Name', 'Kind', 'New address'], ...rows])]),
+          ...(Followers?.some(({ State }) => State === 'unasked') ? [tellLaptops(MovedTo)] : []),
           printable(MayGo ? `${Address} may go: run ${retire}.` : `${Address} is still needed.`),
         ];
       });
@@ -112,10 +119,12 @@ The token needs operator = "write".`,
         throw new UsageError('This command takes the former address of a gateway.');
       }
       const force = flags.bool('force');
-      const { Known, Retired, Stranded } = await attempt('Error retiring the address', () =>
-        api
-          .read('PUT /v1/operator/federation/retire-address', { address, force })
-          .catch(explainEarlierLeader),
+      const { Known, Retired, Stranded, ForLaptops } = await attempt(
+        'Error retiring the address',
+        () =>
+          api
+            .read('PUT /v1/operator/federation/retire-address', { address, force })
+            .catch(explainEarlierLeader),
       );
       if (!Known) {
         const text = `No gateway has the former address ${address}. ${LIST} lists them.`;
@@ -128,6 +137,7 @@ The token needs operator = "write".`,
         );
       }
       terminal.out(`Retired ${address}.\n`);
+      if (ForLaptops) terminal.out(`${tellLaptops(ForLaptops)}\n`);
       if (behind !== '') {
         const tell = inSentence(mobius('federation set-address'));
         terminal.err(

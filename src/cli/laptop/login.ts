@@ -6,6 +6,7 @@
 import * as z from 'zod/mini';
 import { textOf } from '../../base/errors/text.ts';
 import { blank, commandLine, inSentence, mobius } from '../../base/shell/command.ts';
+import { splitHostPort } from '../../base/text/host-port.ts';
 import { printable } from '../../base/text/printable.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { isAuthorityOf, pinOf } from '../../federation/joining/authority.ts';
@@ -14,15 +15,17 @@ import { HubClient } from '../../federation/laptops/client.ts';
 import { HubDialer } from '../../federation/laptops/dial.ts';
 import { addressOf, type Session } from '../../federation/laptops/files.ts';
 import {
+  isAddress,
   type LoginLine,
   looksLikeLoginLine,
   readLoginLine,
 } from '../../federation/laptops/line.ts';
-import type { KnownHub } from '../../federation/laptops/protocol.ts';
-import { isSessionOver, readHubAnswer } from '../../federation/laptops/session.ts';
+import { type KnownHub, PEOPLE_ALPN } from '../../federation/laptops/protocol.ts';
+import { describeEnd, isSessionOver, readHubAnswer } from '../../federation/laptops/session.ts';
 import { createCommandLogin, withProxy } from '../../federation/paths/far-dial.ts';
 import { placed, verbOf } from '../../wire/http/api.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
+import { discard } from '../../world/join.ts';
 import type { AgentApi } from '../agent-api.ts';
 import { type Change, CommandError, type Laptop, type Terminal } from '../command.ts';
 import { filesOf, openSession } from './session.ts';
@@ -48,7 +51,7 @@ export async function logInAtHub(
 ): Promise<void> {
   const { world } = laptop;
   const files = filesOf(laptop);
-  const { hub: known, secret } = await findHub(laptop, given);
+  const { hub: known, secret, isMoved } = await findHub(laptop, given);
   if (secret !== '' && provider.flag !== undefined)
     throw new CommandError(
       `-${provider.flag} is for a login at a provider, and this is the line of a guest.`,
@@ -56,6 +59,12 @@ export async function logInAtHub(
   await files.requireWritable();
   // A damaged session is replaced by this login.
   const former = await files.readSession().catch(() => undefined);
+  // A guest could not log in again.
+  const isResumed =
+    former?.hub.authority === known.authority &&
+    provider.flag === undefined &&
+    (isMoved || (former.isGuest && isAddress(given)));
+  if (isResumed && (await resume(laptop, { ...former, hub: known }, terminal))) return;
   let token = '';
   const client = new HubClient(world, new HubDialer(world, known), () => token);
   try {
@@ -82,6 +91,25 @@ export async function logInAtHub(
   }
 }
 
+/** Goes on with a session at this address of its hub. False if it has ended, and the person can log in again. */
+async function resume(laptop: Laptop, session: Session, terminal: Terminal): Promise<boolean> {
+  const { client } = openSession(laptop, session);
+  try {
+    const api = apiOf(client);
+    const { Groups, EndsAt } = await api.read('GET /v1/people/session');
+    const { hub } = readHubAnswer(session.hub, await api.read('GET /v1/internal/people/hub'));
+    await filesOf(laptop).saveSession({ ...session, hub });
+    terminal.out(describeLogin(session, Groups ?? [], EndsAt));
+    return true;
+  } catch (cause) {
+    if (!isSessionOver(cause)) throw cause;
+    if (session.isGuest) throw new CommandError(describeEnd(session), { cause });
+    return false;
+  } finally {
+    client.close();
+  }
+}
+
 function readPerson(token: unknown): Pick<Session, 'name' | 'isGuest'> {
   const person = z.object({ Name: z.string(), Method: z.optional(z.string()) });
   const { Person } = z.object({ Person: z.nullish(person) }).parse(token);
@@ -96,15 +124,26 @@ function describeLogin({ name, hub }: Session, groups: readonly string[], endsAt
   return `${printable(`Logged in at ${hub.datacenter} as ${name}${inGroups}, until ${until}.`)}\nTo open your services, run: ${reach}\n`;
 }
 
-async function findHub(laptop: Laptop, given: string): Promise<{ hub: KnownHub; secret: string }> {
+interface FoundHub {
+  readonly hub: KnownHub;
+  readonly secret: string;
+  /** Whether a known hub has proved its CA at a new address. */
+  readonly isMoved?: true;
+}
+
+async function findHub(laptop: Laptop, given: string): Promise<FoundHub> {
   if (!looksLikeLoginLine(given)) {
     const hub = await filesOf(laptop).findHub(given);
     if (hub !== undefined) return { hub, secret: '' };
+    const guessed = isAddress(given) ? await filesOf(laptop).guessHub(given) : undefined;
+    const moved = guessed && { ...guessed, addresses: [given] };
+    const doubt = moved ? await findDoubt(laptop, moved) : '';
+    if (moved && doubt === '') return { hub: moved, secret: '', isMoved: true };
     const [print, use] = [mobius('people line'), mobius('login', {}, blank('LINE'))].map(
       inSentence,
     );
     throw new CommandError(
-      `This laptop does not know ${printable(given.slice(0, 100))} yet, so it could not tell that hub from a false one. Ask its operator for the line that ${print} prints, and run ${use}.`,
+      `This laptop does not know ${printable(given.slice(0, 100))} yet, so it could not tell that hub from a false one. Ask its operator for the line that ${print} prints, and run ${use}.${doubt}`,
     );
   }
   const line = readLoginLine(given);
@@ -112,6 +151,18 @@ async function findHub(laptop: Laptop, given: string): Promise<{ hub: KnownHub; 
     throw new CommandError('The line was altered or cut short. Copy all of it again.');
   const { datacenter, addresses, secret } = line;
   return { hub: { datacenter, addresses, authority: await fetchAuthority(laptop, line) }, secret };
+}
+
+/** A sentence, unless the hub proves its CA at its address. */
+function findDoubt({ world }: Laptop, hub: KnownHub): Promise<string> {
+  return new HubDialer(world, hub).openAt(splitHostPort(addressOf(hub)), PEOPLE_ALPN).then(
+    (stream) => {
+      discard(stream);
+      return '';
+    },
+    (error: unknown) =>
+      printable(` As a new address of ${hub.datacenter}, it has failed: ${textOf(error)}.`),
+  );
 }
 
 /** Any host may answer this question, so its answer counts only if it has the hash of the line. */

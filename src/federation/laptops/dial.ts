@@ -1,6 +1,7 @@
 /** Opens a laptop's connections to its hub. Nothing is sent before the hub has proved its certificate. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { blank, inSentence, mobius } from '../../base/shell/command.ts';
 import { splitHostPort } from '../../base/text/host-port.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { TlsError } from '../../world/errors.ts';
@@ -19,6 +20,8 @@ const ADVICE: Partial<Record<TlsError['failure'], string>> = {
     'That is not the hub which this laptop knows, so nothing was sent. If this network has a login page, open it first. If the hub was set up again, get a new line from its operator',
   expired: 'Check the clock of this laptop',
 };
+
+const IF_MOVED = `If it has moved, run ${inSentence(mobius('login', {}, blank('HOST:PORT')))} with its new address, and then this command again`;
 
 export type LaptopWorld = Pick<World, 'network' | 'clock' | 'random' | 'disk' | 'proxies'>;
 
@@ -64,7 +67,7 @@ export class HubDialer {
       return outcome.stream;
     }
     const causes = outcome.map((error, at) => `${hops[at]}: ${textOf(error)}`).join('; ');
-    throw this.#describeFailure(causes, outcome);
+    throw this.#describeFailure(causes, outcome, IF_MOVED);
   }
 
   /**
@@ -77,8 +80,8 @@ export class HubDialer {
     });
   }
 
-  #describeFailure(causes: string, errors: readonly unknown[]): Error {
-    const [advice] = errors.flatMap(
+  #describeFailure(causes: string, errors: readonly unknown[], otherwise?: string): Error {
+    const [advice = otherwise] = errors.flatMap(
       (one) => (one instanceof TlsError && ADVICE[one.failure]) || [],
     );
     const text = `cannot reach ${this.#hub.datacenter} (${causes})`;

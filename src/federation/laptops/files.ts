@@ -63,6 +63,11 @@ export class LaptopFiles {
     return hubs.find((hub) => namesOf(hub).some((one) => one.toLowerCase() === wanted));
   }
 
+  /** The hub that a new address probably belongs to: that of the same host, or else that of the latest login. */
+  async guessHub(address: string): Promise<KnownHub | undefined> {
+    return (await this.findHub(splitHostPort(address).host)) ?? (await this.#readHubs())[0];
+  }
+
   async saveHub(hub: KnownHub): Promise<void> {
     const others = (await this.#readHubs()).filter((one) => addressOf(one) !== addressOf(hub));
     await this.#write('hubs', { format: FORMAT, hubs: [hub, ...others].slice(0, HUBS_MAX) });

@@ -12,14 +12,15 @@ import { optional, record } from '../record.ts';
  * - `unreachable`: it has stored the new address, and has failed to reach the hub there
  * - `unconfirmed`: it has not answered that it has the new address
  * - `invited`: its open invitation has no present address
+ * - `unasked`: laptops, which learn it when they log in or call, and which the hub cannot ask
  * - `publishes`: another gateway of the hub still publishes the former address
  */
 export type FollowerState =
-  'reaches' | 'stored' | 'unreachable' | 'unconfirmed' | 'invited' | 'publishes';
+  'reaches' | 'stored' | 'unreachable' | 'unconfirmed' | 'invited' | 'unasked' | 'publishes';
 
 export const MoveFollower = record('MoveFollower', {
   Name: str,
-  /** `site`, `spoke`, `datacenter`, `invitation` or `gateway`. */
+  /** `site`, `spoke`, `datacenter`, `invitation`, `laptops` or `gateway`. */
   Kind: str,
   /** A `FollowerState`. */
   State: str,
@@ -56,6 +57,8 @@ export const Retirement = record('Retirement', {
   Known: bool,
   Retired: bool,
   Stranded: list(MoveFollower),
+  /** If people log in here: the address to give a laptop that has missed the move. */
+  ForLaptops: optional(str),
 });
 export type Retirement = TypeOf<typeof Retirement>;
 

@@ -159,8 +159,8 @@ async function askDatacenter(deps: AskingDeps, { dialer, address }: Question, si
 }
 
 /**
- * Retires the addresses about which an operator has nothing to decide: nobody needs them, and either
- * their port is closed, or all callers are datacenters to which the hub can send its new address.
+ * Retires the addresses about which an operator has nothing to decide: nobody needs them, no laptop may, and
+ * either their port is closed, or all callers are datacenters to which the hub can send its new address.
  */
 async function retireUnneeded({ store, raftApply, datacenter, clock, log }: AskingDeps) {
   const view = store.view();
@@ -168,7 +168,8 @@ async function retireUnneeded({ store, raftApply, datacenter, clock, log }: Aski
     listDialers(view, datacenter).every(({ kind }) => kind === 'datacenter') &&
     placesIn(view, datacenter, []).length === 0;
   for (const move of listMoves(view).filter(({ error }) => hasOnlyDatacenters || error !== '')) {
-    if (listFollowers(view, datacenter, move, clock.now()).some((one) => one.NeedsFormer)) continue;
+    const followers = listFollowers(view, datacenter, move, clock.now());
+    if (followers.some(({ NeedsFormer, State }) => NeedsFormer || State === 'unasked')) continue;
     await writeRecord(raftApply, retirementRow(move), {});
     log.info('retired a former address that nobody needs', { address: move.address });
   }

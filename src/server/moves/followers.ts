@@ -22,11 +22,14 @@ import { isForNode } from '../../model/federation/invitation.ts';
 import { mayConnect, SHAPE_KIND } from '../../model/federation/shape.ts';
 import type { RecordOf } from '../../state/rows/row.ts';
 import { ROWS } from '../../state/rows/table.ts';
+import { authMethods } from '../../state/store/read/acl.ts';
 import { checkedRecordIn, DamagedRecordError } from '../../state/store/read/checked-record.ts';
 import { serviceDumpByKind } from '../../state/store/read/health.ts';
 import { configEntries, federationStates } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { statusOf, storedInvitations } from '../joining/records.ts';
+import { listInvitations } from '../people/guests.ts';
+import { listSessions } from '../people/sessions.ts';
 
 export type Confirmation = RecordOf<typeof ROWS.addressConfirmations>['answers'][number];
 
@@ -69,7 +72,7 @@ export function readConfirmations(reader: StoreReader): ReadonlyMap<string, Conf
 }
 
 function follower(Name: string, Kind: string, State: FollowerState, error = ''): MoveFollower {
-  const NeedsFormer = State !== 'reaches' && State !== 'stored';
+  const NeedsFormer = !['reaches', 'stored', 'unasked'].includes(State);
   return MoveFollower.of({ Name, Kind, State, NeedsFormer, Error: error });
 }
 
@@ -96,7 +99,17 @@ export function listFollowers(
   const sharing = gateways
     .filter((one) => wanAddress(one) === move.address)
     .map(({ Node }) => follower(Node?.Node ?? '', 'gateway', 'publishes'));
-  return [...places, ...invitations, ...sharing];
+  const laptops = hasPeople(reader, nowMs) ? [follower('all', 'laptops', 'unasked')] : [];
+  return [...places, ...invitations, ...laptops, ...sharing];
+}
+
+/** A laptop keeps the hub's address after its session has ended, so the hub cannot list them. */
+function hasPeople(reader: StoreReader, nowMs: number): boolean {
+  return (
+    authMethods(reader).result.some(({ Type }) => Type === 'oidc') ||
+    listInvitations(reader, nowMs).length > 0 ||
+    listSessions(reader).length > 0
+  );
 }
 
 export function describeMoves(

@@ -63,14 +63,15 @@ async function retire(deps: HubDeps, { Address, Force }: RetireRequest): Promise
   const meant = listRegisteredMoves(view)
     .filter(({ address }) => address.toLowerCase() === Address.toLowerCase())
     .filter((move) => !isRetired(view, move));
-  const needing = meant
-    .flatMap((move) => listFollowers(view, datacenter, move, clock.now()))
-    .filter(({ NeedsFormer }) => NeedsFormer);
+  const followers = meant.flatMap((move) => listFollowers(view, datacenter, move, clock.now()));
+  const needing = followers.filter(({ NeedsFormer }) => NeedsFormer);
+  const ForLaptops = (followers.some(({ State }) => State === 'unasked') && meant[0]?.to) || '';
   const Stranded = [...new Map(needing.map((one) => [`${one.Kind} ${one.Name}`, one])).values()];
   const Known = meant.length > 0;
-  if (!Known || (Stranded.length > 0 && !Force)) return { Known, Retired: false, Stranded };
+  if (!Known || (Stranded.length > 0 && !Force))
+    return { Known, Retired: false, Stranded, ForLaptops };
   for (const move of meant) await writeRecord(raftApply, retirementRow(move), {});
-  return { Known, Retired: true, Stranded };
+  return { Known, Retired: true, Stranded, ForLaptops };
 }
 
 async function tryAddress(deps: TrialDeps, trial: AddressTrial): Promise<AddressTrialReply> {

@@ -535,7 +535,7 @@ export interface Schemas {
   RestartNode: Readonly<{ Node: string; ID: string; Role: string; Status: string; Release: string; Run: string; Healthy: boolean }>;
   RestoreChange: Readonly<{ Kind: string; Returning: number; Changed: number; Lost: number; LostNames: readonly (string)[] | null; ChangedNames: readonly (string)[] | null; ReturningNames: readonly (string)[] | null }>;
   RestorePlan: Readonly<{ Datacenter: string; Changes: readonly (Schemas['RestoreChange'])[] | null; Kept: readonly (string)[] | null; Withdrawn: readonly (string)[] | null; Warnings: readonly (string)[] | null }>;
-  Retirement: Readonly<{ Known: boolean; Retired: boolean; Stranded: readonly (Schemas['MoveFollower'])[] | null }>;
+  Retirement: Readonly<{ Known: boolean; Retired: boolean; Stranded: readonly (Schemas['MoveFollower'])[] | null; ForLaptops?: string }>;
   RingHashConfig: Readonly<{ MinimumRingSize?: number; MaximumRingSize?: number }>;
   RotationPlan: Readonly<{ Refusals: readonly (string)[] | null; Steps: readonly (string)[] | null; Warnings: readonly (string)[] | null; NotReplaced: readonly (string)[] | null; Progress: Schemas['RotationProgress'] | null; ManagementToken: string }>;
   RotationProgress: Readonly<{ ID: string; Phase: string; Parts: readonly (string)[] | null; Datacenters: readonly (string)[] | null; Waiting: string; Absent: readonly (string)[] | null; NotReplaced: readonly (string)[] | null }>;

@@ -6,8 +6,10 @@
 import { expect, test } from 'vitest';
 import { MINUTE_MS, SECOND_MS } from '../../../src/base/time.ts';
 import type { FormerAddressStatus } from '../../../src/model/federation/former-address.ts';
+import { withEmptyStream } from '../../support/agents/stdio.ts';
 import { seeds } from '../../support/seeds.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
+import { findLine, SimulatedLaptop } from '../laptops/laptop.ts';
 import { DATA, federation } from './started-hosts.ts';
 
 useRepeatableSignatures();
@@ -267,3 +269,36 @@ test('among datacenters that can be dialed, the former address goes by itself', 
   expect(await listens('10.1.0.11', 8443)).toBe(false);
   await west.output('kv put -datacenter=east moved yes');
 });
+
+test(
+  'a laptop that was off during a move keeps its session, given the new address',
+  LIMIT,
+  async () => {
+    const scene = await hubScene();
+    const { simulation, settle, east, token, restart, expectFollowers } = scene;
+    await east.output('expose app 9090');
+    const line = findLine((await east.run('people invite -for=48h -allow=app bob', token)).stdout);
+    const laptop = new SimulatedLaptop(scene, 1, 'lan');
+    await laptop.succeed(`login ${line}`);
+    const before = await settle(laptop.files.readSession());
+
+    await restart(east, '-wan-address=east.example:443');
+    await expectFollowers({ [OLD]: 'all unasked' });
+    const tell = '"mobius login east.example:443"';
+    expect((await east.run('federation former-addresses', token)).stdout).toContain(tell);
+    const retired = await east.run(`federation retire-address ${OLD}`, token);
+    expect([retired.exit, retired.stdout]).toEqual([0, expect.stringContaining(tell)]);
+    await simulation.run(30 * SECOND_MS);
+
+    const stranded = await laptop.run('reach -stdio app', withEmptyStream);
+    expect(stranded.text).toContain('If it has moved, run "mobius login HOST:PORT"');
+    const wrong = await laptop.run('login east.example:444');
+    expect([wrong.exit, await settle(laptop.files.readSession())]).toEqual([1, before]);
+    expect(await laptop.succeed('login east.example:443')).toContain('Logged in at east as bob');
+    expect(await settle(laptop.files.readSession())).toMatchObject({
+      token: before?.token,
+      hub: { addresses: ['east.example:443'] },
+    });
+    expect((await laptop.run('reach -stdio app', withEmptyStream)).exit).toBe(0);
+  },
+);

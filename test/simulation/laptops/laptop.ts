@@ -22,12 +22,14 @@ export interface Running {
 
 export class SimulatedLaptop {
   readonly host: SimulatedHost;
-  readonly #scene: SiteScene;
+  readonly #scene: Pick<SiteScene, 'simulation'>;
   /** Each laptop moves within a network of its own. */
   readonly #network: string;
+  readonly #segment: string;
   #moves = 1;
 
-  constructor(scene: SiteScene, number: number) {
+  constructor(scene: Pick<SiteScene, 'simulation'>, number: number, segment = 'all') {
+    this.#segment = segment;
     this.#scene = scene;
     this.#network = `10.9.${number}`;
     this.host = scene.simulation.host({ name: `laptop-${number}`, addresses: this.#addresses });
@@ -38,7 +40,7 @@ export class SimulatedLaptop {
   }
 
   get #addresses() {
-    return [{ address: `${this.#network}.${this.#moves}`, segment: 'all' }];
+    return [{ address: `${this.#network}.${this.#moves}`, segment: this.#segment }];
   }
 
   start(line: string, adapt = (terminal: MemoryTerminal) => terminal): Running {
