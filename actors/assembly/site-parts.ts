@@ -9,6 +9,7 @@ import { serve } from '../../src/rpc/method.ts';
 import { SITE_REMOVE } from '../../src/rpc/methods/sites.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
 import { applyFor } from '../../src/server/history/authors.ts';
+import { lostGrantWarnings } from '../../src/server/people/lost-grants.ts';
 import { tellOfSites } from '../../src/server/secrets/exchange.ts';
 import type { SecretsDeps } from '../../src/server/secrets/keeping.ts';
 import { serveFarStreams } from '../../src/server/sites/far-streams.ts';
@@ -102,6 +103,9 @@ export function siteParts(
     return [...linkWarnings(links), ...(isHub ? unreportedWarnings(links, clock.now()) : [])];
   };
   base.warnings.derive('sites', warnings, 'leader');
+  const lostGrants = () =>
+    lostGrantWarnings(store.view(), views.siteLinks, given.datacenter, clock.now());
+  base.warnings.derive('guests', lostGrants, 'leader');
   base.metrics.gauges(() =>
     [...views.siteLinks].flatMap(([to, { isOnline, told }]) => [
       { name: 'federation.site.online', labels: { to }, value: Number(isOnline) },

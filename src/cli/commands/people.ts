@@ -187,7 +187,10 @@ async function invite(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   const Groups = [...new Set(groups.map((group) => toPlainName(group, GROUP, hub)))];
   const services = await findGuestServices(api, Name, allowed);
   const Sites = listGuestSites(services);
-  const guest = JSON.stringify({ Name, Groups, Reads, Sites, ForMs: Math.ceil(ForMs) });
+  const Devices = services.flatMap((one) =>
+    one.caller.Peer ? `${one.destination}.${one.dc}` : [],
+  );
+  const guest = JSON.stringify({ Name, Groups, Reads, Sites, Devices, ForMs: Math.ceil(ForMs) });
   const { Secret, EndsAt, FormerSites } = await api.read('POST /v1/people/invite', {}, guest);
   try {
     await disallowFormerGuests(api, Name, { sites: FormerSites ?? [], wanted: services });

@@ -61,6 +61,8 @@ export const Guest = record('Guest', {
   Reads: list(str),
   /** The sites that will get intentions for this guest. */
   Sites: list(str),
+  /** What those will allow, each as `SERVICE.SITE`. The status warns if a site loses one. */
+  Devices: list(str),
   /** The access ends so long after the invitation, however late it is redeemed. */
   ForMs: u64,
 });

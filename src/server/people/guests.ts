@@ -50,15 +50,22 @@ const SECRET_BYTES = 24;
 /** The intentions of a guest are written after the invitation, and so end a little later. */
 const LATER_MS = 10 * MINUTE_MS;
 
-function guestViolation({ Name, Groups, Reads, Sites, ForMs }: Guest): string | undefined {
+function guestViolation({ Name, Groups, Reads, Sites, Devices, ForMs }: Guest): string | undefined {
   if (ForMs < ACCESS_MS.least || ForMs > ACCESS_MS.most)
     return 'a guest is admitted for at least a minute, and at most 90 days';
   if (Math.max(Groups.length, Reads.length) > GROUPS_MAX)
     return `a guest has at most ${GROUPS_MAX} groups, and as many patterns of sites`;
   if (Sites.length > SITES_MAX || !Sites.every(isPlainName))
     return `Sites takes up to ${SITES_MAX} names of sites`;
+  if (Devices.length > SITES_MAX || !Devices.every((one) => isDeviceIn(Sites, one)))
+    return `Devices takes up to ${SITES_MAX} names such as SERVICE.SITE, in the sites of Sites`;
   const violations = [...Groups.map(groupNameViolation), ...Reads.map(sitePatternViolation)];
   return personNameViolation(Name) ?? violations.find(Boolean);
+}
+
+function isDeviceIn(sites: readonly string[], device: string): boolean {
+  const [service = '', site = '', ...rest] = device.split('.');
+  return isPlainName(service) && sites.includes(site) && rest.length === 0;
 }
 
 export async function inviteGuest(
@@ -92,6 +99,7 @@ export async function inviteGuest(
     groups: [...new Set(guest.Groups)].sort(),
     reads: [...new Set(guest.Reads)].sort(),
     sites: [...new Set(guest.Sites)].sort(),
+    devices: [...new Set(guest.Devices)].sort(),
     isOpen: true,
     maker,
     sinceMs: nowMs,

@@ -85,6 +85,8 @@ export const StoredGuest = z.object({
   reads: TEXTS,
   /** The sites that have got intentions for this guest. */
   sites: TEXTS,
+  /** What it is allowed there, each as `SERVICE.SITE`. */
+  devices: z.exactOptional(TEXTS),
   /** False once it was used, replaced or withdrawn. */
   isOpen: z.boolean(),
   /** The token that has made it. */

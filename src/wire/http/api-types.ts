@@ -413,7 +413,7 @@ export interface Schemas {
   FormerAddressStatus: Readonly<{ Address: string; Node: string; MovedTo: string; Since: string; Error?: string; MayGo: boolean; Followers: readonly (Schemas['MoveFollower'])[] | null }>;
   GatewayService: Readonly<{ Gateway: Schemas['ServiceName']; Service: Schemas['ServiceName']; GatewayKind: string; Port?: number; Protocol?: string; Hosts?: readonly (string)[] | null; CAFile?: string; CertFile?: string; KeyFile?: string; SNI?: string; FromWildcard?: boolean; CreateIndex: number; ModifyIndex: number }>;
   GatewayStatus: Readonly<{ ID: string; Node: string; Address: string; WANAddress: string; DialsOut?: boolean; Health: string; Since?: string; Fault?: Schemas['FaultStatus'] | null }>;
-  GuestInput: Readonly<{ Name?: string | null; Groups?: readonly (string | null)[] | null; Reads?: readonly (string | null)[] | null; Sites?: readonly (string | null)[] | null; ForMs?: number | null }>;
+  GuestInput: Readonly<{ Name?: string | null; Groups?: readonly (string | null)[] | null; Reads?: readonly (string | null)[] | null; Sites?: readonly (string | null)[] | null; Devices?: readonly (string | null)[] | null; ForMs?: number | null }>;
   GuestInvitation: Readonly<{ Secret: string; EndsAt: string; FormerSites: readonly (string)[] | null }>;
   HTTPHeaderModifiers: Readonly<{ Add?: Readonly<Record<string, string>> | null; Set?: Readonly<Record<string, string>> | null; Remove?: readonly (string)[] | null }>;
   HashPolicy: Readonly<{ Field?: string; FieldValue?: string; CookieConfig?: Schemas['CookieConfig'] | null; SourceIP?: boolean; Terminal?: boolean }>;

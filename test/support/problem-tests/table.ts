@@ -86,6 +86,7 @@ export const PRODUCED_IN: KindsBy = {
   'simulation/sites/quiet-calls.test.ts': `
     calls.no-instance calls.no-way calls.port calls.protocol calls.refused report.dropped`,
   'simulation/sites/site-problems.test.ts': 'calls.failing',
+  'simulation/people/lost-grants.test.ts': 'guest.not-allowed',
 };
 
 /** For a file that plays a table: the file that has the rows with their expectations. */
@@ -109,6 +110,7 @@ export const CURED_IN: KindsBy = {
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/mesh/caller-addresses.test.ts': 'service.source-unchosen',
   'simulation/sites/callers.test.ts': 'calls.misnamed',
+  'simulation/people/lost-grants.test.ts': 'guest.not-allowed',
   'simulation/sites/printed-remedies.test.ts': `
     backup.no-copy expelled.secrets gateway.down node.maintenance node.offline node.stopped
     peering.ended service.maintenance site.offline spare.server`,

@@ -71,6 +71,7 @@ export const PEOPLE_ROUTES = routesOf(
           Groups: body.Groups ?? [],
           Reads: body.Reads ?? [],
           Sites: body.Sites ?? [],
+          Devices: body.Devices ?? [],
         }),
       }),
       reply: jsonOf(people.GuestInvitation),

@@ -42,6 +42,38 @@ export const SITE_PROBLEMS = {
     remedy: ({ peer }) =>
       advice`To shut ${peer} out again, run ${mobius('apply', { overwrite: true }, blank('FILE'))}, which first lists all changes by hand that it undoes. To end the suspension, take ${peer} off that list in the file, and apply it.`,
   }),
+  'guest.not-allowed': problem({
+    ...OF_SITE,
+    means: 'a site no longer allows what a [guest](people.md) was invited to',
+    event: ['guest', 'service', 'site'],
+    fields: {
+      datacenter: 'name',
+      guest: 'service',
+      service: 'service',
+      site: 'name',
+      minutes: 'count',
+      isExported: 'flag',
+      hasRulesInFile: 'flag',
+    },
+    heeds: ({ service, site }, decided) => ({
+      hasRulesInFile: decided.hasRulesInFile(service, site),
+    }),
+    cause: ({ guest, service, site }) =>
+      `${guest} was invited to ${service}.${site}, but ${site} no longer allows that. A site loses such a grant when it is replaced or restored.`,
+    remedy: ({ datacenter, guest, service, site, minutes, isExported, hasRulesInFile }) => {
+      const remove = mobius('people remove', {}, guest);
+      if (hasRulesInFile) return advice`Allow the guest in the fleet's file, or run ${remove}.`;
+      const allow = mobius(
+        'intention create',
+        { datacenter: site, for: `${minutes}m` },
+        `${guest}@${datacenter}`,
+        service,
+      );
+      return isExported
+        ? advice`If the guest still needs it, run ${allow}. To end all access, run ${remove}.`
+        : advice`${site} does not export ${service} to ${datacenter}. Run ${remove}, and invite the guest again when ${site} has that service.`;
+    },
+  }),
   'site.copy': problem({
     ...DIAL_FAILED,
     means: 'two hosts dial with the key of one site',
