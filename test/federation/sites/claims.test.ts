@@ -52,7 +52,7 @@ it('no word of the site is in a remedy, and nothing is critical', () => {
     ['site.unhealthy:hub:shop:b_', 'warning', false],
   ]);
   expect(new Set(all.map(({ Remedy }) => Remedy))).toEqual(
-    new Set(['"mobius status" on a host of shop shows each problem with its remedy.']),
+    new Set(['"mobius status -datacenter=shop" shows each problem with its remedy.']),
   );
 });
 

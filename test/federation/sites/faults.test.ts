@@ -148,7 +148,7 @@ describe('the warnings', () => {
       },
     ]);
     expect(remedyText(warnings[2]?.remedy ?? [])).toBe(
-      '"mobius status" on a host of shop shows each problem with its remedy.',
+      '"mobius status -datacenter=shop" shows each problem with its remedy.',
     );
   });
 

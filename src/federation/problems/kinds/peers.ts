@@ -145,7 +145,7 @@ export const PEER_PROBLEMS = {
       `The ${isSite ? 'site' : 'peer'} ${peer} has no healthy instance of ${printable(listed(services, total))}.`,
     remedy: ({ peer, isSite }) =>
       isSite
-        ? advice`Run ${mobius('status')} on a host of ${peer}.`
+        ? advice`${mobius('status', { datacenter: peer })} says why.`
         : advice`Ask the operators of ${peer}.`,
   }),
   'peering.import-refused': problem({

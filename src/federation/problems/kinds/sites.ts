@@ -109,7 +109,7 @@ export const SITE_PROBLEMS = {
         ? `The site ${peer} reports a critical problem, which "mobius status" names.`
         : `The site ${peer} reports: ${JSON.stringify(account)}`,
     remedy: ({ peer }) =>
-      advice`${mobius('status')} on a host of ${peer} shows each problem with its remedy.`,
+      advice`${mobius('status', { datacenter: peer })} shows each problem with its remedy.`,
   }),
   'site.ports': problem({
     ...OF_SITE,
