@@ -108,7 +108,7 @@ it('stores no tokens itself', async () => {
 
 it('invites no guest, whose line could never work', async () => {
   const { simulation, secondary } = await datacenters();
-  const Guest = { Name: 'bob', Groups: ['it'], Reads: [], Sites: [], ForMs: 60_000 };
+  const Guest = { Name: 'bob', Groups: ['it'], Reads: [], Sites: [], Devices: [], ForMs: 60_000 };
   const invited = secondary.rpc.call(PEOPLE_INVITE, InviteGuestRequest.of({ Guest, Token: ROOT }));
   await expect(simulation.settle(invited)).rejects.toThrow('Local tokens are disabled');
 });
