@@ -16,6 +16,7 @@ import { SiteLink, type StreamKind } from '../../../src/federation/sites/link.ts
 import { KeeperRequest } from '../../../src/model/federation/backup.ts';
 import { HubNews, SiteReport } from '../../../src/model/federation/site.ts';
 import { PageRequest, PullReply, SitePullRequest } from '../../../src/model/kv/key-share.ts';
+import { exportedName } from '../../../src/model/peering/peering.ts';
 import { exchangeOnce } from '../../../src/rpc/client/one-shot.ts';
 import { isUnknownMethod } from '../../../src/rpc/errors.ts';
 import type { RpcMethod } from '../../../src/rpc/method.ts';
@@ -163,7 +164,7 @@ async function copyOf(scene: SiteScene, site: InvitedHost) {
       const { TrustDomain } = await scene.json(hub, 'GET', '/v1/connect/ca/roots');
       const own = {
         identity: { certPem: leaf.CertPEM, keyPem: leaf.PrivateKeyPEM },
-        servername: `stock.default.hub.internal.${TrustDomain}`,
+        servername: exportedName('stock', 'shop', TrustDomain),
       };
       const call = { isOpen: true };
       const over = (): void => {
