@@ -42,6 +42,8 @@ export interface CallListener {
   answered?(id: number, answer: Answer, isReset: boolean): void;
   /** Called after each chunk that has arrived. */
   heard?(): void;
+  /** Called with the round trip of each ping of this end. */
+  ponged?(roundTripMs: number): void;
   /** Sends the ping after `UNHEARD_MS`, if the owner wants to follow its answer. */
   probe?(): void;
   closed(error: Error): void;
@@ -257,6 +259,8 @@ export class CallSession implements StreamCarrier {
       this.#fail(`a frame of version ${version}, type ${type}`);
     } else if (type === FRAME.ping) {
       if (!this.#sender.pinged(flags, length)) this.#fail('a stray answer');
+      else if (!(flags & FLAG.syn))
+        this.#options.listener.ponged?.(this.#sender.pace.latestRoundTripMs ?? Infinity);
     } else if (id === 0) this.#expectMessage(type, length);
     else if (id > this.lastId) this.#takeOpening(type, flags, id);
     else {

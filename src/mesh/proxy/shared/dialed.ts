@@ -104,6 +104,9 @@ export class DialedConnection {
         answered: (id, answer, isReset) => this.#answered(id, answer, isReset),
         probe: () => void this.probe(),
         heard: () => this.#heard(),
+        ponged: (ms) => {
+          this.#roundTripMs = Math.min(this.#roundTripMs, ms);
+        },
         closed: (error) => this.#closed(error),
       },
     });
@@ -173,7 +176,7 @@ export class DialedConnection {
     let end = (): void => {};
     const done = new Promise<void>((resolve) => {
       end = () => {
-        if (!this.#isSilent) this.#roundTripMs = this.#nowMs - sentAtMs;
+        if (!this.#isSilent) this.#noteRoundTrip(this.#nowMs - sentAtMs);
         resolve();
       };
     });
@@ -248,13 +251,19 @@ export class DialedConnection {
     if (id === this.#timed?.id) {
       // The other end may have held its answer back, so the time only bounds the round trip.
       const tookMs = this.#nowMs - this.#timed.atMs;
-      this.#roundTripMs = Math.min(
-        Math.max(this.#roundTripMs, tookMs - 2 * ANSWER_DELAY_MS),
-        tookMs,
-      );
       this.#timed = undefined;
+      this.#noteRoundTrip(
+        Math.min(Math.max(this.#roundTripMs, tookMs - 2 * ANSWER_DELAY_MS), tookMs),
+      );
     }
     if (answer !== 'received' && this.#unanswered.size > 0) this.#decide(id, answer);
+  }
+
+  /** A sudden delay may have been an outage, and would lengthen the next call's time limits. One more ping tells. */
+  #noteRoundTrip(ms: number): void {
+    const isSudden = ms > 2 * this.#roundTripMs + ANSWER_DELAY_MS;
+    this.#roundTripMs = ms;
+    if (isSudden && this.#error === undefined && !this.#session.awaitsPong) this.#session.ping();
   }
 
   #decide(id: number, verdict: Verdict): void {
