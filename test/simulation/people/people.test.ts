@@ -134,7 +134,7 @@ test(
       ['-for=2400h -group=it bob', 'at most 90 days'],
       ['-allow=db bob', 'Say how long'],
       ['-for=2h bob', 'Say what the guest may do'],
-      ['-for=2h -group=it bob@hub', 'is no name of a person'],
+      ['-for=2h -group=it bob@clinic-1', 'is no name of a person'],
     ]) {
       expect((await scene.run(scene.hub, `people invite ${words}`)).text).toContain(refusal);
     }
