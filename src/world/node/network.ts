@@ -1,7 +1,7 @@
 /** The machine's sockets. */
 
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
-import { createServer, isIP } from 'node:net';
+import { createServer, isIP, type Socket } from 'node:net';
 import { familyOf, mapped, unmapped } from '../addresses.ts';
 import type { Attempt } from '../dial-name.ts';
 import { endpointText, systemErrorFrom } from '../errors.ts';
@@ -19,7 +19,7 @@ import { listen, listenApi } from './api-listener.ts';
 import { descriptorOf, descriptorOfUdp, descriptors, noDescriptorError } from './descriptors.ts';
 import { dialHost, dialSocket, resolveDialed, resolveHost } from './dial.ts';
 import { directProblem } from './direct/check.ts';
-import { KEEP_ALIVE } from './direct/handles.ts';
+import { KEEP_ALIVE, keepSocketAlive } from './direct/handles.ts';
 import { acceptDirectly, dialDirectly } from './direct/sockets.ts';
 import type { WorkerSettings } from './direct/spreading.ts';
 import { http2Client } from './http2.ts';
@@ -35,22 +35,14 @@ import { openAt } from './wildcard.ts';
 /** Holds a gossip burst while the event loop is busy (memberlist also requests 2 MiB). */
 const UDP_RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
 
-const SOCKET_OPTIONS = {
-  allowHalfOpen: true,
-  noDelay: true,
-  keepAlive: true,
-  keepAliveInitialDelay: KEEP_ALIVE.idleMs,
-} as const;
+const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true } as const;
 
 /**
  * The probes of the dialing side keep a connection alive in NATs, and do not reset the timer of the
  * other side. With equal times, each idle connection between datacenters would carry twice as many.
  * The connections of calls are worth that: see `probeSooner`.
  */
-const ACCEPTED_OPTIONS = {
-  ...SOCKET_OPTIONS,
-  keepAliveInitialDelay: 4 * KEEP_ALIVE.idleMs,
-} as const;
+const ACCEPTED_IDLE_MS = 4 * KEEP_ALIVE.idleMs;
 
 export function createNodeNetwork(workers?: WorkerSettings): Network {
   const contexts = new TlsContexts();
@@ -122,13 +114,12 @@ async function listenTcp(
   make: Make,
   use: 'traffic' | 'cluster' = 'traffic',
 ): Promise<Listener> {
-  const server = createServer(ACCEPTED_OPTIONS, (socket) => {
-    if (descriptors.admits(descriptorOf(socket), use)) accepted(new NodeStream(socket));
+  const server = createServer(SOCKET_OPTIONS, (socket) => {
+    if (descriptors.admits(descriptorOf(socket), use)) accepted(probed(socket, ACCEPTED_IDLE_MS));
     else socket.on('error', () => {}).resetAndDestroy();
   });
   if (make === 'direct') {
-    const { keepAliveInitialDelay } = ACCEPTED_OPTIONS;
-    server.once('listening', () => acceptDirectly(server, keepAliveInitialDelay, accepted));
+    server.once('listening', () => acceptDirectly(server, ACCEPTED_IDLE_MS, accepted));
   }
   return {
     endpoint: await listen(server, at),
@@ -138,16 +129,21 @@ async function listenTcp(
   };
 }
 
-function optionsFor({ hasHeartbeat }: ConnectOptions) {
-  return hasHeartbeat ? ACCEPTED_OPTIONS : SOCKET_OPTIONS;
+function probed(socket: Socket, idleMs: number): NodeStream {
+  keepSocketAlive(socket, idleMs);
+  return new NodeStream(socket);
+}
+
+function idleMsOf({ hasHeartbeat }: ConnectOptions): number {
+  return hasHeartbeat ? ACCEPTED_IDLE_MS : KEEP_ALIVE.idleMs;
 }
 
 function dialDirect(to: ConnectOptions): Attempt<ByteStream> {
-  return dialDirectly(to, optionsFor(to).keepAliveInitialDelay);
+  return dialDirectly(to, idleMsOf(to));
 }
 
 function dialPlain(to: ConnectOptions): Attempt<ByteStream> {
-  return dialSocket(to, optionsFor(to), (socket) => new NodeStream(socket));
+  return dialSocket(to, SOCKET_OPTIONS, (socket) => probed(socket, idleMsOf(to)));
 }
 
 /** Silence does not tell whether an address works, so only one is asked: IPv4, if there is any. */

@@ -16,7 +16,7 @@ import type {
 import { descriptorOf, descriptorWatch } from './descriptors.ts';
 import { countWaiting } from './direct/buffers.ts';
 import { GatheredReads } from './direct/gathered-reads.ts';
-import { KEEP_ALIVE } from './direct/handles.ts';
+import { keepSocketAlive } from './direct/handles.ts';
 import { DirectStream } from './direct/stream.ts';
 import { cameAfterEnd, errorBehindEnd, refusesWrites, watchForTruncation } from './false-ends.ts';
 import { SendQueue } from './send-queues.ts';
@@ -122,7 +122,7 @@ export class NodeStream implements ByteStream {
   }
 
   probeSooner(): void {
-    this.#socket.setKeepAlive(true, KEEP_ALIVE.idleMs);
+    keepSocketAlive(this.#socket);
   }
 
   isPeerGone(): boolean {

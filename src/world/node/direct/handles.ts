@@ -50,6 +50,10 @@ export function keepAlive(handle: Handle, idleMs: number = KEEP_ALIVE.idleMs): v
   handle.setKeepAlive(true, idleMs / 1_000, KEEP_ALIVE.probeSeconds, KEEP_ALIVE.probes);
 }
 
+export function keepSocketAlive(socket: Socket, idleMs: number = KEEP_ALIVE.idleMs): void {
+  socket.setKeepAlive(true, idleMs, KEEP_ALIVE.probeSeconds * 1_000, KEEP_ALIVE.probes);
+}
+
 export interface Request {
   oncomplete: (status: number) => void;
 }
