@@ -38,7 +38,7 @@ export async function probeHttpCheck(
     const text = answer.body.toString('utf8');
     return {
       status: statusOf(answer.status),
-      output: `HTTP ${run.method} ${run.url}: ${answer.statusText} Output: ${text}`,
+      output: `HTTP ${run.method} ${shownUrl(run.url)}: ${answer.statusText} Output: ${text}`,
     };
   } catch (error) {
     const text = textOf(error).replace(/^tls: handshake: /, 'tls: ');

@@ -15,10 +15,10 @@ const TLS = { cert: certPem, key: keyPem };
 
 type Run = Parameters<typeof probeHttpCheck>[1];
 
-async function check(server: Server, over: Partial<Run> = {}) {
+async function check(server: Server, over: Partial<Run> = {}, login = '') {
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/health`;
+  const url = `https://${login}127.0.0.1:${(server.address() as AddressInfo).port}/health`;
   const run: Run = {
     ...{ kind: 'http', url, method: 'GET', body: '', header: {}, redirects: 'follow' },
     ...{ tlsSkipVerify: true, tlsServerName: '', intervalMs: 60_000, timeoutMs: 60_000 },
@@ -38,6 +38,12 @@ it('passes for a server that speaks only HTTP/2, and follows its redirect', asyn
     response.end(url);
   });
   expect(await check(server)).toEqual(['passing', 'HTTP GET URL: 200 OK Output: /up']);
+});
+
+it('keeps the password of its URL out of its output, which the catalog shows', async () => {
+  const server = createServer(TLS, (_, response) => void response.end());
+  const [, output] = await check(server, {}, 'me:secret@');
+  expect(output).toContain('HTTP GET https://me:***@127.0.0.1:');
 });
 
 it('sends method, body and headers over HTTP/2, without those that it forbids', async () => {
