@@ -22,6 +22,8 @@ export interface PageSettings {
   readonly allowSite?: string;
   /** Judges the requests of all clients, for a port that no program calls under another name. */
   readonly isOnlyForBrowsers?: boolean;
+  /** The pages are those of any service. With `Referrer-Policy: no-referrer`, their forms send `Origin: null`. */
+  readonly mayHideOrigin?: boolean;
 }
 
 /** `verified`: over TLS, where the browser has compared the host name with the certificate. */
@@ -60,18 +62,25 @@ export function pageTest(settings: PageSettings): PageTest {
     const isForeign = ipFamily(name) === 0 || LOOPBACK_ALIAS.test(name);
     if (trust === 'claimed' && name !== '' && isForeign && !isOwn(name)) return otherHost(name);
     if (origin === undefined) return isEmbedded(method, headers) ? otherSite('another site') : null;
+    const site = headers['sec-fetch-site'];
+    if (origin === 'null' && settings.mayHideOrigin) {
+      return site === 'same-origin' ? null : HIDDEN_SITE;
+    }
     const page = URL.canParse(origin) ? new URL(origin) : null;
     if (page === null || page.host === '') return otherSite(JSON.stringify(origin));
     if (isHostOf(page, host)) return null;
     // A reverse proxy may have replaced the host by the agent's address, or changed its port.
     const from = nameOf(page.host);
-    const site = headers['sec-fetch-site'];
     if (site === 'same-origin') return from === name || isListed(from) ? null : otherHost(from);
     if (site !== undefined) return otherSite(JSON.stringify(origin));
     if (isProxied(from, host, headers)) return null;
     return `${otherSite(JSON.stringify(origin))}. ${PROXY_HINT}`;
   };
 }
+
+/** Over plain HTTP, a browser sends `Sec-Fetch-Site` only to its own host. */
+const HIDDEN_SITE =
+  'Refused: the request comes from a page that hides its site. If that is a page of this service, open it at localhost, or under a name that ends in .localhost';
 
 const PROXY_HINT =
   'If that is a reverse proxy before this agent, add its name to http_config.allowed_hosts instead, and let it send X-Forwarded-Host';

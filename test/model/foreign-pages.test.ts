@@ -28,6 +28,7 @@ it.each<[string, string, Headers]>([
   ['a form of another site', 'POST', { ...AGENT, origin: 'http://other.example' }],
   ['a page on another port', 'POST', { ...AGENT, origin: 'http://127.0.0.1:3000' }],
   ['a sandboxed page', 'POST', { ...AGENT, origin: 'null' }],
+  ['a page that hides its site', 'POST', { ...from('same-origin', 'empty'), origin: 'null' }],
   ['a preflight', 'OPTIONS', { ...AGENT, origin: 'http://other.example' }],
   ['a frame', 'GET', from('cross-site', 'iframe')],
   ['a script tag', 'GET', from('same-site', 'script')],

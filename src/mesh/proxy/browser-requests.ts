@@ -8,6 +8,7 @@ import {
   isFromBrowser,
   PAGE_HEADERS,
   type PageSettings,
+  type PageTest,
   PROXY_HEADERS,
   pageTest,
 } from '../../model/foreign-pages.ts';
@@ -24,7 +25,11 @@ const LINE_FEED = 0x0a;
 /** Short input: a line of at most `LINE_MAX` characters. */
 const REQUEST_START = /^[\w!#$%&'*+.^`|~-]+( (\/.*)?)?$/s;
 const KEPT = new Set([...PAGE_HEADERS, 'connection', 'content-length', 'upgrade']);
-export const ALLOW_SITE = 'add it to http_config.reach_origins';
+const ALLOW_SITE = 'add it to http_config.reach_origins';
+
+export function portPageTest(pages: PortPages): PageTest {
+  return pageTest({ ...pages, corsOrigin: '', allowSite: ALLOW_SITE, mayHideOrigin: true });
+}
 
 export class BrowserRequests {
   readonly #pages: PortPages;
@@ -87,8 +92,7 @@ export class BrowserRequests {
     this.#headers = {};
     this.#isBrowser ||= isFromBrowser(headers) && !isRelayed(headers);
     if (!this.#isBrowser) return 'other';
-    const test = pageTest({ ...this.#pages, corsOrigin: '', allowSite: ALLOW_SITE });
-    const refusal = test({ method, headers }, 'claimed');
+    const refusal = portPageTest(this.#pages)({ method, headers }, 'claimed');
     if (refusal !== null) return { refusal };
     // Over HTTP/1.1 a browser gives the length of each body.
     this.#bodyBytes = Math.max(0, Math.floor(Number(headers['content-length'])) || 0);

@@ -9,10 +9,13 @@ export interface BodyReader {
   read(bytes: Buffer, at: number, data: (piece: Buffer) => void): 'complete' | 'more' | 400 | 413;
 }
 
+/** `padded`: blanks may follow the size of a chunk, as some servers write it in a field of fixed width. */
+type SizeForm = 'exact' | 'padded';
+
 /** `null` when there is no body. */
-export function bodyReader(framing: Framing): BodyReader | null {
+export function bodyReader(framing: Framing, sizes: SizeForm = 'exact'): BodyReader | null {
   if (framing === 0) return null;
-  return framing === 'chunked' ? new ChunkedBody() : new CountedBody(framing);
+  return framing === 'chunked' ? new ChunkedBody(sizes) : new CountedBody(framing);
 }
 
 class CountedBody implements BodyReader {
@@ -43,6 +46,7 @@ const SIZE_LINE = new RegExp(
   `^(0*([0-9a-f]{1,13}))(?:;${TOKEN}(?:=(?:${TOKEN}|${QUOTED}))?)*\\r\\n$`,
   'i',
 );
+const PADDED_SIZE = /^([0-9a-f]+)[ \t]+(?=[;\r])/i;
 
 class ChunkedBody implements BodyReader {
   end = 0;
@@ -51,6 +55,11 @@ class ChunkedBody implements BodyReader {
   #extra = 0;
   /** The received part of an incomplete line. */
   #text = '';
+  readonly #sizes: SizeForm;
+
+  constructor(sizes: SizeForm) {
+    this.#sizes = sizes;
+  }
 
   read(bytes: Buffer, at: number, data: (piece: Buffer) => void): 'complete' | 'more' | 400 | 413 {
     this.end = at;
@@ -89,6 +98,10 @@ class ChunkedBody implements BodyReader {
       if (line === '\r\n') return 'complete';
       return isTrailer(line) ? this.#countExtra(line.length) : 400;
     }
+    return this.#readSize(this.#sizes === 'padded' ? line.replace(PADDED_SIZE, '$1') : line);
+  }
+
+  #readSize(line: string): 'more' | 400 | 413 {
     const [, digits = '', size = ''] = SIZE_LINE.exec(line) ?? [];
     if (size === '') return 400;
     this.#left = Number.parseInt(size, 16);

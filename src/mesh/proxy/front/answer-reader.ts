@@ -80,10 +80,11 @@ export class AnswerReader {
   }
 
   #readHead(text: string, pass: (bytes: Uint8Array) => void): AnswerState {
-    const [first = '', ...lines] = text
+    const [sent = '', ...lines] = text
       .replace(/\r?\n[ \t]/g, ' ')
       .split('\n')
       .map(withoutControls);
+    const first = sent.replace(/ +/, ' ');
     const [, minor, code] = STATUS_LINE.exec(first) ?? [];
     const status = Number(code);
     const { method, wantsUpgrade } = this.#request;
@@ -117,7 +118,7 @@ export class AnswerReader {
       ...(this.isLast ? [['Connection', 'close'] as const] : []),
     ]);
     this.hasBegun = true;
-    const body = framing === undefined ? 'until the end' : bodyReader(framing);
+    const body = framing === undefined ? 'until the end' : bodyReader(framing, 'padded');
     if (!hasBody || body === null) return 'complete';
     this.#body = body;
     return 'more';

@@ -1,8 +1,7 @@
 /** Decides what an HTTP request to a port of `reach -all` asks for, and writes it as its service expects it. */
 
-import { pageTest } from '../../../model/foreign-pages.ts';
 import type { RequestHead } from '../../../wire/http1/head.ts';
-import { ALLOW_SITE, type PortPages } from '../browser-requests.ts';
+import { type PortPages, portPageTest } from '../browser-requests.ts';
 import type { AskedRequest } from './answer-reader.ts';
 import {
   type CalledName,
@@ -17,6 +16,7 @@ import {
 
 const CONNECT_LINE = /^CONNECT ([!-~]{1,300}) HTTP\/1\.[01]\r\n/;
 const WHOLE_URL = /^([a-z]{1,16}):\/\/([^/?]*)/i;
+const WEB_ORIGIN = /^(https?:|)\/\/([^/?#]*)/i;
 /** These are for the proxy, or are replaced by it. */
 const DROPPED_HEADER = /^(host|proxy-connection|proxy-authorization):/i;
 
@@ -44,7 +44,7 @@ export function routeRequest(request: RequestHead, text: string, pages: PortPage
   const authority = ofUrl ?? request.headers['host'] ?? '';
   const host = withoutPort(authority);
   const judge = (settings: PortPages): Route | undefined => {
-    const test = pageTest({ corsOrigin: '', allowSite: ALLOW_SITE, ...settings });
+    const test = portPageTest(settings);
     const reason = test({ method, headers: { ...request.headers, host: authority } }, 'claimed');
     return reason === null ? undefined : refuse('denied', `${reason}.`);
   };
@@ -81,8 +81,8 @@ function refuse(kind: Refusal['kind'], text: string): Route {
  * reaches it only at the `authority` that it has used.
  */
 function relocate(url: string, name: CalledName, authority: string): string {
-  const [origin = '', scheme = '', named = ''] = WHOLE_URL.exec(url) ?? [];
-  const other = /^https?$/i.test(scheme) ? parseCalledName(withoutPort(named)) : undefined;
+  const [origin = '', scheme = '', named = ''] = WEB_ORIGIN.exec(url) ?? [];
+  const other = parseCalledName(withoutPort(named));
   const isOwn = other !== undefined && [nameText(name), name.service].includes(nameText(other));
-  return isOwn ? `${scheme}://${authority}${url.slice(origin.length)}` : url;
+  return isOwn ? `${scheme}//${authority}${url.slice(origin.length)}` : url;
 }

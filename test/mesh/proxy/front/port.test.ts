@@ -172,8 +172,11 @@ test('the readers of SOCKS5 never read beyond their bytes, and need at most 262'
 });
 
 test('an answer ends at the same byte in any pieces, and nothing behind it is passed on', async () => {
+  const padded = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1  \r\nx\r\n0 \r\n\r\n';
   const answers = fc.constantFrom(
     [ok('hello'), ok('hello')],
+    [padded, padded],
+    ['HTTP/1.1  204 No\r\n\r\n', 'HTTP/1.1 204 No\r\n\r\n'],
     [
       'HTTP/1.1 200 OK\nA: b\n c\nContent-length:1\n\nx',
       'HTTP/1.1 200 OK\r\nA: b c\r\nContent-Length: 1\r\n\r\nx',
@@ -248,6 +251,17 @@ test.each([
   expect([client.hasEnded, dialed]).toEqual([true, []]);
 });
 
+test('a page that sends no referrer can post to its own service, if the browser vouches for it', async () => {
+  const post = async (said: string) => {
+    const head = `POST / HTTP/1.1\r\nHost: a.one.localhost\r\n${BROWSER}Origin: null\r\n${said}\r\n`;
+    return (await createPort().ask(head)).text;
+  };
+  expect(await post('Sec-Fetch-Site: same-origin\r\n')).toBe(ok('a.one'));
+  for (const said of ['Sec-Fetch-Site: same-site\r\n', 'Sec-Fetch-Site: cross-site\r\n', '']) {
+    expect(await post(said)).toMatch(/ 403 .*ends in \.localhost/s);
+  }
+});
+
 test('a head that drips is refused after ten seconds, also as a second request', async () => {
   const { ask, simulation } = createPort();
   const client = await ask(get('http://a.one/'));
@@ -277,6 +291,7 @@ test('a redirection to the own name of a service leads back through the port', a
   for (const [sent, wanted] of [
     ['http://a.one.localhost:8080/in', 'http://a.one.localhost:1080/in'],
     ['https://a.one/in?a', 'https://a.one.localhost:1080/in?a'],
+    ['//a.one.localhost:8080/in', '//a.one.localhost:1080/in'],
     ['http://b.one/in', 'http://b.one/in'],
   ]) {
     const answer = `HTTP/1.1 302 Found\r\nLocation: ${sent}\r\nContent-Length: 0\r\n\r\n`;
