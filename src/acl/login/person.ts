@@ -36,6 +36,11 @@ function isEditable(claim: string, claims?: Claims): boolean {
   return !proofs.some((proof) => claims[proof] === true || claims[proof] === 'true');
 }
 
+/** Whether a claim needs a proof, and the claims say neither yes nor no. */
+export function lacksProof(claim: string, claims: Claims): boolean {
+  return PROOFS.get(claim)?.every((proof) => !(proof in claims)) ?? false;
+}
+
 export interface ClaimMappings {
   readonly ClaimMappings: ReadonlyMap<string, string>;
   readonly ListClaimMappings: ReadonlyMap<string, string>;

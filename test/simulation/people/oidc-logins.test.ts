@@ -243,6 +243,21 @@ describe('as the documents say', () => {
     expect(await lab.isValid(Token.SecretID)).toBe(true);
   });
 
+  it('Okta: only the user info says that the address is verified', async () => {
+    const { name, issuer } = await fresh();
+    issuer.people.set('00u1', { ...ANN, email: 'cem@example.com' });
+    issuer.claims = { email_verified: undefined };
+    await lab.logIn(name, '00u1');
+    expect(await lastName()).toContain('cem@example.com');
+  });
+
+  it('Entra ID: the user info, which verifies no address, is not asked for that', async () => {
+    const { name, issuer } = await fresh({}, { cloud_instance_name: 'microsoftonline.com' });
+    issuer.claims = { email_verified: undefined };
+    await lab.logIn(name);
+    expect(issuer.asked.map(({ path }) => path)).not.toContain('userinfo');
+  });
+
   it('Google: offline access is a parameter, and devices have their own client and words', async () => {
     const own = { OIDCDeviceClientID: 'tv', OIDCDeviceClientSecret: 'of-tv' };
     const { name, issuer } = await fresh(own, { scopes_supported: ['openid', 'email', 'profile'] });

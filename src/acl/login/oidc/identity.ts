@@ -4,9 +4,9 @@ import type { TokenEndpointResponse } from 'openid-client';
 import { LoginDenied, type LoginDeps, LoginError, type LoginIdentity } from '../auth-method.ts';
 import { type Claims, requireAudience } from '../claims.ts';
 import { claimsIssuedBy, identityIn } from '../jwt.ts';
-import { topClaimOf } from '../person.ts';
+import { lacksProof, topClaimOf } from '../person.ts';
 import { openidClient } from './library.lazy.ts';
-import type { Provider } from './provider.ts';
+import { isEntraId, type Provider } from './provider.ts';
 import type { Flow, OidcSettings } from './settings.ts';
 
 /** The provider has answered, and its claims admit nobody. Asking again would not help. */
@@ -94,7 +94,10 @@ async function withUserInfo(
 ): Promise<Claims> {
   const { metadata } = await provider.discovered();
   const wanted = ['sub', 'email', ...mappedClaims(settings)];
-  if (wanted.every((claim) => claim in signed)) return signed;
+  // Okta has proofs only in the user info. Entra ID has none there, and refuses tokens for other APIs.
+  const isSettled = (claim: string): boolean =>
+    claim in signed && (isEntraId(metadata) || !lacksProof(claim, signed));
+  if (wanted.every(isSettled)) return signed;
   if (metadata.userinfo_endpoint === undefined) return { sub: subject, ...signed };
   const info = await provider.call(flow, (client) =>
     openidClient().fetchUserInfo(client, tokens.access_token, subject),

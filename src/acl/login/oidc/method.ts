@@ -19,7 +19,7 @@ import { JWT_SELECTABLE, variablesOf } from '../jwt.ts';
 import { editableVariables } from '../person.ts';
 import { type Issued, identifyPerson, type Vouched } from './identity.ts';
 import { openidClient } from './library.lazy.ts';
-import { type Provider, ProviderRefusal, providerOf } from './provider.ts';
+import { isEntraId, type Provider, ProviderRefusal, providerOf } from './provider.ts';
 import {
   type Flow,
   type OidcSettings,
@@ -246,11 +246,11 @@ function askedOf(metadata: ServerMetadata, { OIDCScopes, OIDCACRValues }: OidcSe
 
 /**
  * The standard gives offline access only with `prompt=consent` (Core 1.0, 11). Google needs that too, and
- * has a parameter in place of the scope. Entra ID, which alone publishes `cloud_instance_name`, needs
- * neither, and would refuse all users who may not consent for themselves.
+ * has a parameter in place of the scope. Entra ID needs neither, and would refuse all users who may not
+ * consent for themselves.
  */
 function offlineAccessOf(metadata: ServerMetadata): Readonly<Record<string, string>> {
-  if ('cloud_instance_name' in metadata) return {};
+  if (isEntraId(metadata)) return {};
   const prompt = 'consent';
   return hasScope(metadata, 'offline_access') ? { prompt } : { prompt, access_type: 'offline' };
 }

@@ -48,6 +48,11 @@ export interface Provider {
   call<T>(flow: Flow, work: (client: Configuration) => Promise<T>): Promise<T>;
 }
 
+/** No other provider publishes this field. */
+export function isEntraId(metadata: ServerMetadata): boolean {
+  return 'cloud_instance_name' in metadata;
+}
+
 type SecretPlace = 'body' | 'header';
 
 /** Makes no request until it is used. */
