@@ -47,11 +47,11 @@ const RECHECK_AFTER_MS = 10 * 60_000;
 /** For each method. At half a second for a question, a thousand sessions take a minute. */
 const QUESTIONS_MAX = 8;
 
-/** The errors of OAuth that are about the person, and not about the servers' client or the provider. */
-const DEFINITE: ReadonlySet<string> = new Set([
-  ...['invalid_grant', 'access_denied', 'admin_policy_enforced'],
-  ...['interaction_required', 'login_required', 'consent_required'],
-]);
+/**
+ * The refusals that are about the servers' client. Any other ends the session, since not every provider
+ * says `invalid_grant`: Dex answers a revoked token with `invalid_request`.
+ */
+const ABOUT_CLIENT = ['invalid_client', 'unauthorized_client', 'slow_down'];
 
 export interface RecheckDeps extends Needs<'clockCheck'> {
   readonly store: StoreSource;
@@ -191,7 +191,8 @@ async function reasonToEnd(
     await reviseSession(deps, grant.AccessorID, identity);
   } catch (error) {
     if (error instanceof UnusableClaims) return error.message;
-    if (error instanceof ProviderRefusal && DEFINITE.has(error.code)) return error.message;
+    if (error instanceof ProviderRefusal && !ABOUT_CLIENT.includes(error.code))
+      return error.message;
     if (RefreshToken !== grant.RefreshToken) await keep({ RefreshToken });
     throw error;
   }

@@ -202,6 +202,16 @@ describe('as the documents say', () => {
     expect(issuer.asked.at(-1)?.form).toHaveProperty('code_verifier');
   });
 
+  it('a device may poll on after a failure, and slows down also for status 429', async () => {
+    const { name, issuer } = await fresh();
+    const { code, poll } = await beginDevice(name);
+    issuer.instead = () => [400, { error: 'temporarily_unavailable' }];
+    const body = { AuthMethod: name, State: code.State };
+    expect((await lab.ask('POST acl/oidc/device-token', body)).status).toBe(500);
+    issuer.instead = () => [429, { error: 'slow_down' }];
+    expect(await poll()).toEqual({ Pending: 'slow_down' });
+  });
+
   it('Keycloak: a member of no group has no such claim', async () => {
     const { name, issuer } = await fresh();
     issuer.people.set('ann', { ...ANN, groups: undefined });

@@ -30,6 +30,8 @@ const ENDS: Readonly<Record<string, Change>> = {
   overflowing: becoming({ groups: undefined, _claim_names: { groups: 'src1' } }),
   replaced: (issuer) => Object.assign(issuer.claims, { sub: 'other' }),
   challenged: answering([400, { error: 'interaction_required' }]),
+  'revoked-at-dex': answering([400, { error: 'invalid_request' }]),
+  'scope-withdrawn': answering([400, { error: 'invalid_scope' }]),
   'moved-by-userinfo': (issuer) =>
     [withoutIdToken, becoming({ groups: [] })].map((one) => one(issuer)),
 };
@@ -42,6 +44,8 @@ const STAYS: Readonly<Record<string, Change>> = {
   failing: answering([500, { error: 'invalid_grant' }]),
   busy: answering([429, { error: 'access_denied' }]),
   'secret-expired': answering([401, { error: 'invalid_client' }]),
+  'secret-expired-at-keycloak': answering([401, { error: 'unauthorized_client' }]),
+  overloaded: answering([400, { error: 'temporarily_unavailable' }]),
   'half-down': (issuer) =>
     [withoutIdToken, answering([502, {}], 'userinfo')].map((one) => one(issuer)),
 };
@@ -63,7 +67,7 @@ it('ends exactly the sessions that the provider has answered no to', async () =>
   expect(await validAfter(12)).toEqual(Object.keys(STAYS));
   expect(await validAfter(20)).toEqual(Object.keys(STAYS));
   const logged = JSON.stringify(lab.log.lines);
-  expect(logged.match(/cannot ask the provider/g)).toHaveLength(5);
+  expect(logged.match(/cannot ask the provider/g)).toHaveLength(7);
   expect(logged).not.toContain('grant-');
 
   // The provider is back, and what it has decided meanwhile holds at once.

@@ -21,6 +21,15 @@ const EXPLANATION_LENGTH_MAX = 300;
 /** The statuses of the errors of OAuth. Google has 403 and 428 for a device that must wait. */
 const REFUSING = [400, 401, 403, 428];
 
+/** The errors of OAuth with which a provider says that it has failed, and not that it refuses. */
+const FAILURES = [
+  'server_error',
+  'temporarily_unavailable',
+  'internal_failure',
+  'unknown_error',
+  'rate_limit_exceeded',
+];
+
 const ENDPOINTS = ['authorization_endpoint', 'token_endpoint', 'jwks_uri'] as const;
 const OPTIONAL_ENDPOINTS = ['userinfo_endpoint', 'device_authorization_endpoint'] as const;
 
@@ -151,8 +160,12 @@ function fetchBy(deps: LoginDeps, { OIDCDiscoveryCACert: caPem }: OidcSettings):
     const form = body instanceof URLSearchParams && { body };
     const { status, statusText, text } = await askProvider(deps, { url, caPem, header, ...form });
     const json = parsedObject(text);
-    if (json === null || !(status === 200 || REFUSING.includes(status))) {
-      throw new LoginError(`${url} answers with ${statusText}${json ? '' : ', and without JSON'}`);
+    if (json === null) throw new LoginError(`${url} answers with ${statusText}, and without JSON`);
+    const code = String(json['error']);
+    if (FAILURES.includes(code)) throw new LoginError(`${url} answers with ${statusText}: ${code}`);
+    // Some providers send `slow_down` with status 429.
+    if (!(status === 200 || REFUSING.includes(status) || code === 'slow_down')) {
+      throw new LoginError(`${url} answers with ${statusText}`);
     }
     // Google's name for it is from a draft of RFC 8628.
     const usual = { verification_uri: json['verification_url'], ...json };
