@@ -181,11 +181,12 @@ async function reasonToEnd(
     writeRecord(deps.raftApply, ROWS.grants.at(grant.AccessorID), { ...grant, ...changes });
   // After a pause, another leader may have used this token, and a provider may take its second use for theft.
   await deps.consensus.verifyLeader();
-  let RefreshToken = grant.RefreshToken;
+  let { RefreshToken, Sent } = grant;
   try {
     const refreshed = await oidc.refresh(grant.Flow, grant.Subject, grant.RefreshToken);
     RefreshToken = refreshed.refreshToken;
-    const { identity } = await refreshed.identify();
+    const { identity, sent } = await refreshed.identify(Sent);
+    Sent = sent;
     const lost = lostBy(deps, row, oidc, grant, identity);
     if (lost !== undefined) return lost;
     await reviseSession(deps, grant.AccessorID, identity);
@@ -196,7 +197,7 @@ async function reasonToEnd(
     if (RefreshToken !== grant.RefreshToken) await keep({ RefreshToken });
     throw error;
   }
-  await keep({ RefreshToken, ConfirmedAtMs: deps.clock.now() });
+  await keep({ RefreshToken, Sent, ConfirmedAtMs: deps.clock.now() });
   return undefined;
 }
 

@@ -88,6 +88,26 @@ it('ends exactly the sessions that the provider has answered no to', async () =>
   await lab.stop();
 });
 
+it('gives nobody a group because a refresh has left out a claim', async () => {
+  const lab = await startLoginLab(1, 1);
+  const issuer = await lab.addMethod('sso');
+  const rule = { AuthMethod: 'sso', BindType: 'people', BindName: 'staff' };
+  const [{ ID }] = await lab.json('GET acl/binding-rules', undefined, ROOT);
+  await lab.json(`DELETE acl/binding-rule/${ID}`, undefined, ROOT);
+  await lab.json('PUT acl/binding-rule', { ...rule, BindName: 'all' }, ROOT);
+  await lab.json('PUT acl/binding-rule', { ...rule, Selector: 'temps not in list.groups' }, ROOT);
+  // Only ID tokens have the groups, and a refresh brings none.
+  becoming({ groups: undefined })(issuer);
+  const member = await lab.logIn('sso');
+  issuer.claims = { groups: ['temps'] };
+  const temp = await lab.logIn('sso');
+  withoutIdToken(issuer);
+  await lab.simulation.run(12 * MINUTE_MS);
+  expect([await lab.isValid(member), await lab.isValid(temp)]).toEqual([true, false]);
+  expect(JSON.stringify(lab.log.lines)).toContain('the user info lacks the claim');
+  await lab.stop();
+});
+
 it.each(seeds([1, 2]))('goes on through elections, with seed %i', async (seed) => {
   const lab = await startLoginLab(seed, 3);
   const { simulation } = lab;

@@ -16,6 +16,8 @@ export interface Vouched {
   readonly identity: LoginIdentity;
   readonly subject: string;
   readonly claims: Claims;
+  /** The names of the mapped claims among them. */
+  readonly sent: string[];
 }
 
 export interface Issued {
@@ -23,6 +25,8 @@ export interface Issued {
   readonly tokens: TokenEndpointResponse;
   /** At a refresh, whose answer need not have an ID token: the subject of the login. */
   readonly subject?: string;
+  /** At a refresh: `sent` of the last answer. */
+  readonly sentBefore?: readonly string[];
 }
 
 export interface IdentityDeps extends LoginDeps {
@@ -41,8 +45,10 @@ export async function identifyPerson(deps: IdentityDeps, issued: Issued): Promis
   requireWhole(signed, deps.settings);
   const claims = await withUserInfo(deps, { subject, ...issued }, signed);
   requireWhole(claims, deps.settings);
+  const sent = mappedClaims(deps.settings).filter((one) => one in claims);
+  requireSameClaims(issued, claims, deps.settings);
   try {
-    return { identity: identityIn(claims, deps.settings), subject, claims };
+    return { identity: identityIn(claims, deps.settings), subject, claims, sent };
   } catch (cause) {
     throw cause instanceof LoginError ? new UnusableClaims(cause.message, { cause }) : cause;
   }
@@ -86,10 +92,23 @@ function requireWhole(claims: Claims, settings: OidcSettings): void {
   );
 }
 
+/** A provider may have a claim only in ID tokens. Without one, the absence of that claim says nothing. */
+function requireSameClaims(issued: Issued, claims: Claims, settings: OidcSettings): void {
+  const { tokens, sentBefore = [] } = issued;
+  if (tokens.id_token !== undefined) return;
+  const lacking = mappedClaims(settings).find(
+    (one) => sentBefore.includes(one) && !(one in claims),
+  );
+  if (lacking === undefined) return;
+  throw new UnusableClaims(
+    `the refresh has brought no ID token, and the user info lacks the claim ${JSON.stringify(lacking)}. Let the provider send it there too`,
+  );
+}
+
 /** Asks only if the ID token lacks something. A failure is an error, since it is not an empty list of groups. */
 async function withUserInfo(
   { settings, provider }: IdentityDeps,
-  { flow, tokens, subject }: Required<Issued>,
+  { flow, tokens, subject }: Issued & { readonly subject: string },
   signed: Claims,
 ): Promise<Claims> {
   const { metadata } = await provider.discovered();

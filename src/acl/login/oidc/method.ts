@@ -180,7 +180,8 @@ export class OidcMethod implements AuthMethod {
     );
     return {
       refreshToken: tokens.refresh_token ?? refreshToken,
-      identify: () => this.#identify({ flow, tokens, subject }),
+      identify: (sentBefore: readonly string[]) =>
+        this.#identify({ flow, tokens, subject, sentBefore }),
     };
   }
 
