@@ -114,17 +114,20 @@ async function recheckMethod(
   const wasFailing = failed.size > 0;
   due.sort((a, b) => (failed.get(b.AccessorID) ?? 0) - (failed.get(a.AccessorID) ?? 0));
   let lastError: LoginError | undefined;
-  // Each of these loops ends at its first failure, so a provider that is down gets few requests.
+  // A provider that is down gets few requests, and single failures delay no other session.
+  let failuresInRow = 0;
   const askInTurn = async (): Promise<void> => {
     for (let token = due.pop(); token !== undefined && !signal.aborted; token = due.pop()) {
       try {
         await recheckSession(deps, row, token);
         failed.delete(token.AccessorID);
+        failuresInRow = 0;
       } catch (error) {
         if (!(error instanceof LoginError)) throw error;
         failed.set(token.AccessorID, deps.clock.now());
         lastError = error;
-        return;
+        failuresInRow += 1;
+        if (failuresInRow >= QUESTIONS_MAX) return;
       }
     }
   };

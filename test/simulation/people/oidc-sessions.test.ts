@@ -155,7 +155,7 @@ it('a leader that was frozen uses no refresh token that its successor has used',
   await lab.stop();
 });
 
-it('ends a thousand sessions that are due together in time', async () => {
+it('ends a thousand sessions that are due together in time, also if some questions fail', async () => {
   const lab = await startLoginLab(1, 1);
   const issuer = await lab.addMethod('sso');
   for (let count = 0; count < 1_000; count += 1) {
@@ -166,7 +166,15 @@ it('ends a thousand sessions that are due together in time', async () => {
     (await lab.json('GET acl/tokens?authmethod=sso', undefined, ROOT)).length;
   expect(await sessions()).toBe(1_000);
   issuer.people.clear();
+  const turnedAway = new Set<string | undefined>();
+  // One session in five is turned away once, and needs one more run of the duty.
+  issuer.instead = ({ form: { refresh_token } }) => {
+    if (issuer.asked.length % 5 !== 0 || turnedAway.has(refresh_token)) return undefined;
+    turnedAway.add(refresh_token);
+    return [429, {}];
+  };
   await lab.simulation.run(11 * MINUTE_MS);
+  expect(turnedAway.size).toBeGreaterThan(150);
   expect(await sessions()).toBe(0);
   await lab.stop();
 });
