@@ -43,4 +43,6 @@ export interface AuthMethod {
 export interface LoginDeps {
   readonly world: Pick<World, 'network' | 'disk' | 'proxies'>;
   readonly clock: Clock;
+  /** How often a request is repeated that the provider answers with a status of 500 or more. */
+  readonly retriesMax?: number;
 }

@@ -17,6 +17,8 @@ const REDIRECTS = [301, 302, 303, 307, 308];
 const TOO_MANY = 429;
 /** A client waits for the login meanwhile. */
 const BUSY_MS_MAX = 5_000;
+const SERVER_ERROR = 500;
+const RETRY_MS = 500;
 
 export interface ProviderRequest {
   readonly url: string;
@@ -48,7 +50,9 @@ export async function askProvider(
   for (let requests = 1; ; requests += 1) {
     const { status, statusText, body, location, retryAfter } = await askOnce(deps, request, url);
     const next = mayMove && REDIRECTS.includes(status) ? redirectOf(url, location) : undefined;
-    const busyMs = status === TOO_MANY ? Number(retryAfter ?? Number.NaN) * 1000 : Number.NaN;
+    const isRetried = status >= SERVER_ERROR && requests <= (deps.retriesMax ?? 0);
+    const askedMs = status === TOO_MANY ? Number(retryAfter ?? Number.NaN) * 1000 : Number.NaN;
+    const busyMs = isRetried ? RETRY_MS * requests : askedMs;
     if (requests === REQUESTS_MAX || (next === undefined && !(busyMs <= BUSY_MS_MAX))) {
       return { status, statusText, text: body.toString('utf8') };
     }

@@ -142,6 +142,18 @@ describe('a login in a browser', () => {
     });
   });
 
+  it.each(['token', 'keys', 'userinfo'])('outlasts two failures of %s', async (failing) => {
+    const { name, issuer } = await fresh();
+    issuer.claims = { groups: undefined };
+    const statuses = [502, 503];
+    issuer.instead = ({ path }) => {
+      const status = path === failing ? statuses.pop() : undefined;
+      return status === undefined ? undefined : [status, {}];
+    };
+    await lab.logIn(name);
+    expect(statuses).toEqual([]);
+  });
+
   it('lasts 15 minutes without a refresh token', async () => {
     const { name, issuer } = await fresh();
     issuer.tokens = { refresh_token: undefined };

@@ -15,6 +15,8 @@ import { clientFor, type Flow, type OidcSettings, requireProtected } from './set
 const DISCOVERY_MS_MAX = 3_600_000;
 /** After a failure, logins get the last document or the same error for so long, without a new request. */
 const FAILURE_MS_MAX = 5_000;
+/** A code works once, so a person must begin again if any request of the login fails. */
+const RETRIES_MAX = 2;
 /** Of the provider's own explanation, which becomes part of errors and of the log. */
 const EXPLANATION_LENGTH_MAX = 300;
 
@@ -65,7 +67,8 @@ export function isEntraId(metadata: ServerMetadata): boolean {
 type SecretPlace = 'body' | 'header';
 
 /** Makes no request until it is used. */
-export function providerOf(settings: OidcSettings, deps: LoginDeps): Provider {
+export function providerOf(settings: OidcSettings, { world, clock }: LoginDeps): Provider {
+  const deps = { world, clock, retriesMax: RETRIES_MAX };
   const discovered = keptDiscovery(settings, deps);
   // A client is registered for one of the two, and discovery says only what the provider has at all.
   const places: Record<Flow, SecretPlace> = { browser: 'body', device: 'body' };
