@@ -20,6 +20,7 @@ export const SHARED_VALUES: Reasons = {
     'like the log, it queues lines from the listeners and endpoints; one actor stores them',
   AgentCache:
     'it caches answers of servers; these files only close the cache of their own listener or request',
+  ClockCheck: 'it caches the times that the other voters have told; an old survey is made again',
   Allowance: 'it counts the requests of all ways into a server against one limit',
   UnfinishedMessages: 'it counts the bytes of all answers that are arriving against one limit',
   LongResponses: 'it counts the responses of one connection, and the link of a site has none',
