@@ -91,7 +91,7 @@ export async function logInAtHub(
   }
 }
 
-/** Goes on with a session at this address of its hub. False if it has ended, and the person can log in again. */
+/** Goes on with a session at this address of its hub. False if it has ended. */
 async function resume(laptop: Laptop, session: Session, terminal: Terminal): Promise<boolean> {
   const { client } = openSession(laptop, session);
   try {
@@ -103,7 +103,8 @@ async function resume(laptop: Laptop, session: Session, terminal: Terminal): Pro
     return true;
   } catch (cause) {
     if (!isSessionOver(cause)) throw cause;
-    if (session.isGuest) throw new CommandError(describeEnd(session), { cause });
+    // A former guest may have got an account.
+    if (session.isGuest) terminal.err(`${describeEnd(session)}\n`);
     return false;
   } finally {
     client.close();

@@ -300,5 +300,12 @@ test(
       hub: { addresses: ['east.example:443'] },
     });
     expect((await laptop.run('reach -stdio app', withEmptyStream)).exit).toBe(0);
+
+    // A former guest may have got an account.
+    await east.output('people remove bob');
+    expect(await laptop.run('login east.example:443')).toEqual({
+      exit: 1,
+      text: expect.stringMatching(/for a new invitation.*no auth method of type oidc/s),
+    });
   },
 );
