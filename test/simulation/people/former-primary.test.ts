@@ -77,3 +77,12 @@ test('a primary also deletes the tokens of the former locality', LONG, async () 
   await people.ask('DELETE', METHOD);
   for (const token of [local, ann]) expect(await listAccepting(token)).toEqual([]);
 });
+
+test('a former primary keeps its method global while no other owns its tokens', LONG, async () => {
+  const { people, scene, west, promote } = await start();
+  await promote('west');
+  const makeLocal = () => people.ask('PUT', METHOD, describeAuthMethod('sso'));
+  await expect(makeLocal()).rejects.toThrow('its global tokens would have no method');
+  await scene.json(west, 'PUT', '/v1/acl/auth-method', GLOBAL);
+  await makeLocal();
+});

@@ -15,6 +15,7 @@ import {
   type ACLAuthMethodDeleteRequest,
   ACLAuthMethodGetRequest,
 } from '../../../model/acl/rpc.ts';
+import { RpcError } from '../../../rpc/method.ts';
 import * as method from '../../../rpc/methods/acl.ts';
 import { COMMAND_TYPES } from '../../../state/fsm/command-types.ts';
 import { authMethodByName, tokens } from '../../../state/store/read/acl.ts';
@@ -47,6 +48,22 @@ export async function deleteAuthMethod(deps: Deps, request: ACLAuthMethodDeleteR
   return true;
 }
 
+/** Throws unless a former primary may make its global method local, after which no deletion would find those tokens. */
+export async function requireHeir(deps: Deps, row: ACLAuthMethod, Token: string): Promise<void> {
+  const Datacenter = deps.replication()?.primary;
+  if (Datacenter === undefined || row.TokenLocality !== 'global') return;
+  if (listLogins(deps, row, { local: false, global: true }).length === 0) return;
+  if (await hasMethod(deps, { Datacenter, Token, AuthMethodName: row.Name })) return;
+  throw new RpcError(
+    `Invalid Auth Method: its global tokens would have no method. First create ${row.Name} in the primary ${Datacenter}, or delete it here with its tokens`,
+  );
+}
+
+async function hasMethod({ rpc }: Deps, request: ACLAuthMethodDeleteRequest): Promise<boolean> {
+  const asked = ACLAuthMethodGetRequest.of(request);
+  return (await rpc.call(method.ACL_AUTH_METHOD_READ, asked)).AuthMethod !== null;
+}
+
 function listLogins(
   { store }: Deps,
   { Name }: ACLAuthMethod,
@@ -66,8 +83,7 @@ async function settleGlobalLogins(
 ): Promise<void> {
   const logins = listLogins(deps, row, { local: false, global: true });
   if (logins.length === 0) return;
-  const asked = ACLAuthMethodGetRequest.of({ ...asking, AuthMethodName });
-  if ((await deps.rpc.call(method.ACL_AUTH_METHOD_READ, asked)).AuthMethod !== null) {
+  if (await hasMethod(deps, { ...asking, AuthMethodName })) {
     await deps.raftApply(COMMAND_TYPES.ACLAuthMethodSet, ACLAuthMethodBatchSetRequest, {
       AuthMethods: [{ ...row, TokenLocality: 'local' }],
     });

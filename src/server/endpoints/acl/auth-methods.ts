@@ -14,7 +14,7 @@ import { authMethodByName, authMethods } from '../../../state/store/index.ts';
 import { serveWrite } from '../../history/authors.ts';
 import type { Needs, WriteDeps } from '../deps.ts';
 import { answerRead } from '../read.ts';
-import { deleteAuthMethod } from './auth-method-deletion.ts';
+import { deleteAuthMethod, requireHeir } from './auth-method-deletion.ts';
 import { TTL_MAX_NS, TTL_MIN_NS } from './names.ts';
 import { written } from './policies.ts';
 
@@ -57,15 +57,19 @@ export function authMethodEndpoints(deps: AuthMethodDeps): readonly ServedMethod
       }),
     ),
 
-    serveWrite(deps, method.ACL_AUTH_METHOD_SET, (deps, { AuthMethod }) =>
-      setAuthMethod(deps, AuthMethod),
+    serveWrite(deps, method.ACL_AUTH_METHOD_SET, (deps, { AuthMethod, Token }) =>
+      setAuthMethod(deps, AuthMethod, Token),
     ),
 
     serveWrite(deps, method.ACL_AUTH_METHOD_DELETE, deleteAuthMethod),
   ];
 }
 
-async function setAuthMethod(deps: AuthMethodDeps, given: ACLAuthMethod): Promise<ACLAuthMethod> {
+async function setAuthMethod(
+  deps: AuthMethodDeps,
+  given: ACLAuthMethod,
+  token: string,
+): Promise<ACLAuthMethod> {
   const refused = (why: string): RpcError => new RpcError(`Invalid Auth Method: ${why}`);
   if (given.Name === '') throw refused('no Name is set');
   if (!isAuthMethodName(given.Name)) {
@@ -87,6 +91,7 @@ async function setAuthMethod(deps: AuthMethodDeps, given: ACLAuthMethod): Promis
   if (row.TokenLocality === 'global' && deps.replication() !== undefined) {
     throw refused("TokenLocality 'global' can only be used in the primary datacenter");
   }
+  if (before !== null) await requireHeir(deps, before, token);
   try {
     const opened = await openAuthMethod(row, deps);
     await opened.probe?.();
