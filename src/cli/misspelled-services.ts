@@ -8,7 +8,7 @@ import {
   parseCaller,
 } from '../model/intention/caller.ts';
 import { misplacing, misspelling, type Side } from '../model/intention/misspellings.ts';
-import { namesPeople } from '../model/people/names.ts';
+import { bareName, namesPeople } from '../model/people/names.ts';
 import type { AgentApi } from './agent-api.ts';
 import { datacenterEndingNote } from './datacenter-endings.ts';
 import { look } from './look.ts';
@@ -58,8 +58,33 @@ interface Source {
   readonly Action?: string;
 }
 
+function lookAtSources(api: Api, destination: string) {
+  const path = `/v1/config/service-intentions/${encodeURIComponent(destination)}`;
+  return look<{ readonly Sources?: readonly Source[] }>(api, path);
+}
+
 /**
- * Lines about the allowed callers that a denial for `denied` was perhaps meant to stop: `till@shop`
+ * A sentence if an intention for `destination` has a caller that `typed` misspells, as `Web`, `till.shop` and `bob`
+ * do for `web`, `till@shop` and `guest:bob`; otherwise empty. The catalog lacks most such callers.
+ */
+export async function misspelledCallerNote(api: Api, typed: string, destination: string) {
+  if (typed.includes('/')) return '';
+  const seen = await lookAtSources(api, destination);
+  const spellingsOf = (caller: string): readonly string[] =>
+    [caller, caller.replace('@', '.'), bareName(caller)].map((one) => one.toLowerCase());
+  const meant = ('found' in seen ? (seen.found?.Sources ?? []) : [])
+    .map(({ Name, Peer = '' }) => callerText({ Name, Peer }))
+    .find((caller) => caller !== typed && spellingsOf(caller).includes(typed.toLowerCase()));
+  if (meant === undefined) return '';
+  const insisting = consulCallerText(parseCaller(typed));
+  const otherwise = insisting.includes('/') ? insisting : INSISTING + typed;
+  return printable(
+    `No intention for ${destination} names ${typed}: write ${meant}. If you do mean that name, write ${JSON.stringify(otherwise)}.`,
+  );
+}
+
+/**
+ * Lines about the allowed callers that a denial or a deletion for `denied` was perhaps meant to stop: `till@shop`
  * after `till`, `shop` or `Till@shop`. The catalog lacks the callers of other places.
  */
 export async function lookalikeWarnings(
@@ -67,8 +92,7 @@ export async function lookalikeWarnings(
   denied: Caller,
   destination: string,
 ): Promise<string> {
-  const path = `/v1/config/service-intentions/${encodeURIComponent(destination)}`;
-  const seen = await look<{ readonly Sources?: readonly Source[] }>(api, path);
+  const seen = await lookAtSources(api, destination);
   if ('unknown' in seen) {
     return `Warning: whether a similar caller is still allowed is not known: ${printable(seen.unknown)}\nCheck the allowed callers with "mobius intention list".\n`;
   }

@@ -31,7 +31,7 @@ import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { INTENTION_FIELDS, type Intention } from '../intention-fields.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { mistakeIn } from '../misspelled-services.ts';
+import { lookalikeWarnings, misspelledCallerNote, mistakeIn } from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 import { intentionCreateCommand } from './intention-create.ts';
@@ -238,10 +238,7 @@ async function list(api: AgentApi, flags: Flags, terminal: Terminal): Promise<nu
 async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<Change> {
   const [first, destination, ...more] = flags.rest;
   if (first === undefined || more.length > 0) throw new UsageError(ONE_OR_TWO);
-  const describeEffect = await watchAccess(
-    api,
-    intentionsOf(destination?.split('/').at(-1) ?? '*'),
-  );
+  const describeEffect = await watchAccess(api, intentionsOf(serviceOf(destination ?? '*')));
   const change = await removeUnless(flags, ABSENT.intention, () =>
     attempt('Error deleting the intention', () =>
       destination === undefined
@@ -250,7 +247,9 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     ),
   );
   if (!change.changed) {
-    if (destination !== undefined) await refuseMistake(api, first, destination);
+    if (destination === undefined) return change;
+    await refuseMistake(api, first, destination);
+    terminal.err(await lookalikeWarnings(api, parseCaller(first), serviceOf(destination)));
     return change;
   }
   terminal.out('Intention deleted.\n');
@@ -259,9 +258,16 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   return change;
 }
 
+/** Without the namespace, as in `default/db`. */
+function serviceOf(destination: string): string {
+  return destination.slice(destination.lastIndexOf('/') + 1);
+}
+
 /** To find nothing under a misspelled name would pass for the withdrawal of the intention that was meant. */
 async function refuseMistake(api: AgentApi, source: string, destination: string): Promise<void> {
-  const mistake = await mistakeIn(api, [source, destination]);
+  const mistake =
+    (await mistakeIn(api, [source, destination])) ||
+    (await misspelledCallerNote(api, source, serviceOf(destination)));
   if (mistake !== '') throw new CommandError(`Nothing was deleted. ${mistake}`);
   const { Peer } = parseCaller(source);
   if (Peer === '' || source.startsWith('peer:')) return;
@@ -269,7 +275,7 @@ async function refuseMistake(api: AgentApi, source: string, destination: string)
   // In a site, the callers of its hub do have that ending.
   if (![Peer, api.datacenter ?? Peer].every((place) => datacenters.includes(place))) return;
   throw new CommandError(
-    `Nothing was deleted. An intention applies to callers in all datacenters: leave out @${Peer}.`,
+    `Nothing was deleted. An intention applies to callers in all datacenters: leave out @${Peer}. For the service of a site, keep it and add -datacenter=SITE.`,
   );
 }
 

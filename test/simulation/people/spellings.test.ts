@@ -115,6 +115,23 @@ test('a deletion under a misspelled name does not pass for a withdrawal', LONG, 
     expect.soft(await run(`intention delete -if-exists ${words}`), words).toEqual(refusal(hint));
     expect.soft((await run(`intention check ${words}`)).text, words).toContain(hint);
   }
+  expect
+    .soft(await run('intention delete -if-exists guest:bob@hub xray'))
+    .toEqual(refusal('-datacenter=SITE'));
+  await succeed('intention create till@clinic wiki');
+  await succeed('intention create shop wiki');
+  for (const [typed, meant] of [
+    ['Shop', 'shop'],
+    ['till.clinic', 'till@clinic'],
+    ['it', 'people:it'],
+    ['People:IT', 'people:it'],
+  ]) {
+    const deletion = await run(`intention delete -if-exists ${typed} wiki`);
+    expect.soft(deletion, typed).toEqual(refusal(`write ${meant}`));
+  }
+  await succeed('intention delete -if-exists default/Shop wiki');
+  // A repeated deletion of the local caller must succeed.
+  expect(await succeed('intention delete -if-exists till wiki')).toContain('till@clinic');
   await succeed('intention create web db.lab');
   await succeed('intention delete -if-exists web db.lab');
   await succeed('intention delete -if-exists web default/db.lab');
