@@ -1,5 +1,6 @@
 /** `people`: who is logged in, and the commands that admit a guest and remove anybody. */
 
+import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
 import { commandLine, inSentence, mobius } from '../../base/shell/command.ts';
@@ -217,6 +218,9 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   const results = await Promise.allSettled(
     datacenters.map((dc) => api.read('DELETE /v1/people', { name, dc })),
   );
+  const empty = results.flatMap((one) =>
+    one.status === 'fulfilled' ? (one.value.EmptyDatacenters ?? []) : [],
+  );
   const failures: string[] = [];
   const guests: { readonly hub: string; readonly caller: string }[] = [];
   const answered: string[] = [];
@@ -225,7 +229,8 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     const dc = datacenters[at] ?? '';
     if (result.status === 'rejected') {
       // Nobody logs in at a datacenter that does not know people.
-      if (!isUnknownMethod(textOf(result.reason))) failures.push(`${dc}: ${textOf(result.reason)}`);
+      const reason = textOf(result.reason);
+      if (!isUnknownMethod(reason) && !empty.includes(dc)) failures.push(`${dc}: ${reason}`);
       continue;
     }
     const { Callers, Sessions, Invitations } = result.value;
@@ -247,10 +252,6 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
         );
     }
   }
-  if (failures.length > 0)
-    throw new CommandError(
-      `${printable(name)} may still be logged in. Repeat this when these datacenters answer:\n${failures.join('\n')}`,
-    );
   // An interrupted removal, or a guest who has logged out, leaves intentions without a session.
   if (!isRemoved && !name.startsWith(PERSON)) {
     const bare = bareName(name);
@@ -264,6 +265,14 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
       terminal.out(`Deleted ${counted(deleted, 'intention')} of ${printable(caller)}.\n`);
     isRemoved ||= deleted > 0;
     terminal.err(warning);
+  }
+  if (failures.length > 0) {
+    const how = failures.some((one) => one.includes(PERMISSION_DENIED))
+      ? 'with a token that is valid there, and has acl = "write"'
+      : 'when they answer';
+    throw new CommandError(
+      `${printable(name)} may still be logged in at these datacenters. Repeat this ${how}:\n${failures.join('\n')}`,
+    );
   }
   if (isRemoved) return CHANGED;
   const help = inSentence(mobius('people'));

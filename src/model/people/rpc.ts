@@ -90,6 +90,8 @@ export const RemovedPerson = record('RemovedPerson', {
   Callers: list(str),
   Sessions: u64,
   Invitations: u64,
+  /** For a caller with a local token, which no other datacenter takes: those of them that have nobody to remove. */
+  EmptyDatacenters: list(str),
 });
 export type RemovedPerson = TypeOf<typeof RemovedPerson>;
 

@@ -4,6 +4,7 @@ import { ACLToken } from '../../model/acl/acl.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { Callables } from '../../model/catalog/callable.ts';
 import * as people from '../../model/people/rpc.ts';
+import { bool, str, struct } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
@@ -86,4 +87,15 @@ export const PEOPLE_REMOVE: RpcMethod<people.RemovePersonRequest, people.Removed
   },
   sinceProtocol: 2,
   needs: { rights: () => [['acl:write']] },
+};
+
+/** Whether the datacenter has any login or invitation. A leader asks it for a caller whose token is local. */
+export const PEOPLE_PRESENT: RpcMethod<{ readonly Datacenter: string }, boolean> = {
+  name: 'People.Present',
+  request: struct({ Datacenter: str }),
+  reply: bool,
+  effect: ROUTINE_READ,
+  sinceProtocol: 2,
+  needs: NOTHING,
+  routing: { to: 'leader', access: 'read' },
 };

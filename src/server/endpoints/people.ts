@@ -3,19 +3,24 @@
 import { ACL_DISABLED } from '../../acl/errors.ts';
 import { isExpired } from '../../acl/expiry.ts';
 import { toPersonName } from '../../acl/login/groups.ts';
+import { textOf } from '../../base/errors/text.ts';
+import { SECOND_MS } from '../../base/time.ts';
 import { WorkQueue } from '../../base/work-queue.ts';
 import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
 import { identityUri } from '../../model/ca/identity.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { type ACLPerson, callerNameOf } from '../../model/people/person.ts';
 import type { ListedPerson, RemovedPerson, RemovePersonRequest } from '../../model/people/rpc.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/people.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { aclTokensTable, systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { goTimeFromUnixMs } from '../../wire/msgpack/time.ts';
+import { within } from '../../world/within.ts';
 import { CLOCK_TOLERANCE_MS } from '../autopilot/better-leader.ts';
 import { readAgreedNow } from '../autopilot/clock-check.ts';
 import { serveWrite } from '../history/authors.ts';
@@ -43,8 +48,11 @@ import type { Needs } from './deps.ts';
 import { answerRead, readable } from './read.ts';
 import { answerRightsRead, viewOfRights } from './rights-read.ts';
 
-type PeopleDeps = CaDeps & CallableDeps & Needs<'acls' | 'intentionPolicy' | 'clockCheck'>;
+type PeopleDeps = CaDeps &
+  CallableDeps &
+  Needs<'acls' | 'intentionPolicy' | 'clockCheck' | 'datacenters' | 'rpc'>;
 
+const ANSWER_LIMIT_MS = 5 * SECOND_MS;
 const CONSISTENT = { AllowStale: false, RequireConsistent: true };
 /** There, an Envoy admits every certificate that none of its rules names. */
 const OPEN_BY_DEFAULT =
@@ -104,9 +112,17 @@ export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
       requireInvitation(deps, Secret);
       return oneAtATime(() => redeemInvitation(deps, Secret));
     }),
-    serveWrite(deps, method.PEOPLE_REMOVE, (deps, request) =>
-      oneAtATime(() => removePerson(deps, request)),
-    ),
+    serveWrite(deps, method.PEOPLE_REMOVE, async (deps, request): Promise<RemovedPerson> => {
+      // Callers may remove themselves.
+      const isLocal = tokenBySecret(deps.store.view(), request.Token).result?.Local;
+      const removed = await oneAtATime(() => removePerson(deps, request));
+      return { ...removed, EmptyDatacenters: isLocal ? await listEmptyDatacenters(deps) : [] };
+    }),
+    serve(method.PEOPLE_PRESENT, async () => {
+      await readable(deps, CONSISTENT);
+      const view = deps.store.view();
+      return !listLogins(deps, view).next().done || listUnusedInvitations(view).length > 0;
+    }),
   ];
 }
 
@@ -150,6 +166,15 @@ function findOwner({ Person, LoggedIn, AuthMethod: Method }: ACLToken) {
   return Person ?? (LoggedIn && Method ? { Name: toPersonName(LoggedIn), Method } : undefined);
 }
 
+/** Those that this datacenter can delete. */
+function* listLogins({ replication }: PeopleDeps, reader: StoreReader) {
+  const isPrimary = replication() === undefined;
+  for (const token of reader.scan(aclTokensTable, '')) {
+    const Person = findOwner(token);
+    if (Person && (token.Local || isPrimary)) yield { Person, AccessorID: token.AccessorID };
+  }
+}
+
 /**
  * A name without its kind means the person and the guest of that name, in any letter case. Records of calls
  * add `@DATACENTER` to a name.
@@ -160,11 +185,7 @@ async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
     [person.Name, callerNameOf(person), `${callerNameOf(person)}@${deps.datacenter}`].some(
       (one) => one.toLowerCase() === Name.toLowerCase(),
     );
-  const sessions = view.scan(aclTokensTable, '').flatMap((token) => {
-    const Person = findOwner(token);
-    const isOwn = token.Local || deps.replication() === undefined;
-    return Person && isOwn && isMeant(Person) ? { Person, AccessorID: token.AccessorID } : [];
-  });
+  const sessions = [...listLogins(deps, view)].filter(({ Person }) => isMeant(Person));
   const invited = listUnusedInvitations(view).filter((one) => isMeant(personOfInvitation(one)));
   if (sessions.length > 0) {
     const TokenIDs = sessions.map(({ AccessorID }) => AccessorID);
@@ -176,5 +197,19 @@ async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
     Callers: [...new Set(people.map(callerNameOf))],
     Sessions: sessions.length,
     Invitations: invited.length,
-  } satisfies RemovedPerson;
+  };
+}
+
+async function listEmptyDatacenters(deps: PeopleDeps): Promise<string[]> {
+  const others = deps.datacenters().filter((name) => name !== deps.datacenter);
+  const isEmpty = (Datacenter: string): Promise<boolean> =>
+    within(deps.clock, ANSWER_LIMIT_MS, (signal) =>
+      deps.rpc.call(method.PEOPLE_PRESENT, { Datacenter }, signal),
+    ).then(
+      (hasPeople) => !hasPeople,
+      // Nobody logs in at a datacenter that does not know people.
+      (error: unknown) => isUnknownMethod(textOf(error)),
+    );
+  const answers = await Promise.all(others.map(isEmpty));
+  return others.filter((_, at) => answers[at]);
 }

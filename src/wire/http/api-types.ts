@@ -528,7 +528,7 @@ export interface Schemas {
   RegisterRequestInput: Readonly<{ Datacenter?: string | null; ID?: string | null; Node?: string | null; Address?: string | null; TaggedAddresses?: Readonly<Record<string, string | null>> | null; NodeMeta?: Readonly<Record<string, string | null>> | null; Service?: Schemas['NodeServiceInput'] | null; Check?: Schemas['HealthCheckInput'] | null; Checks?: readonly (Schemas['HealthCheckInput'] | null)[] | null; Locality?: Schemas['LocalityInput'] | null; SkipNodeUpdate?: boolean | null; Token?: string | null; CreateIndex?: number | null; ModifyIndex?: number | null; PeerName?: string | null; WriteRequest?: Schemas['WriteRequestInput'] | null }>;
   ReleaseCount: Readonly<{ Release: string; Nodes: number }>;
   RemedyPart: Readonly<{ Text: string; Program: string; Args: readonly (string)[] | null; Blanks: readonly (number)[] | null; Datacenter: string; Node: string }>;
-  RemovedPerson: Readonly<{ Callers: readonly (string)[] | null; Sessions: number; Invitations: number }>;
+  RemovedPerson: Readonly<{ Callers: readonly (string)[] | null; Sessions: number; Invitations: number; EmptyDatacenters: readonly (string)[] | null }>;
   Replacement: Readonly<{ Datacenter: string; AtMs: number }>;
   ResolvedConsumers: Readonly<{ Peers: readonly (string)[] | null }>;
   ResolvedExportedService: Readonly<{ Service: string; Consumers: Schemas['ResolvedConsumers'] }>;
