@@ -42,7 +42,7 @@ const META: FlagSpec = {
 const INHERIT: FlagSpec = {
   name: 'inherit',
   kind: 'bool',
-  help: 'Give a new peer what is exported to its name already.',
+  help: 'Give a new peer the exports of its deleted namesake.',
 };
 /** A copy, so that an unknown format gets Consul's error from `wantsJson` below. */
 const FORMAT: FlagSpec = { ...ANY_FORMAT };
@@ -169,26 +169,32 @@ function metaOf(flags: Flags): Readonly<Record<string, string>> {
 }
 
 /**
- * Exports and intentions name a peer, and outlive its peering, as in Consul. Whatever cannot be read refuses
- * nothing: a token for peerings may lack that right.
+ * Exports and intentions outlive a peering, so those of a deleted peer need `-inherit`. Others may have been written
+ * for the new peer, and are only named. Servers of Consul note no deletions.
  */
-async function refuseInheritance(api: AgentApi, flags: Flags, name: string): Promise<void> {
+async function checkInheritance(api: AgentApi, flags: Flags, name: string, terminal: Terminal) {
   if (flags.bool(INHERIT.name)) return;
   const seen = await look<Peering>(api, `/v1/peering/${encodeURIComponent(name)}`);
   if ('unknown' in seen || (seen.found !== undefined && seen.found.State !== 'DELETING')) return;
-  const exports = await look<Exports>(api, '/v1/config/exported-services/default');
+  const [exports, left] = await Promise.all([
+    look<Exports>(api, '/v1/config/exported-services/default'),
+    look<boolean>(api, '/v1/internal/peering/inheritance', { query: { name } }),
+  ]);
   const services = ('found' in exports ? (exports.found?.Services ?? []) : [])
     .filter(({ Consumers }) =>
       Consumers?.some(({ Peer }) => Peer?.toLowerCase() === name.toLowerCase()),
     )
     .map(({ Name }) => Name);
-  if (services.length === 0) return;
-  throw new CommandError(
-    printable(
-      `Nothing was changed: this datacenter exports ${listNames(services)} to the name ${name} already, maybe for an earlier peer. `,
-    ) +
-      'If the new peer may have that, and the intentions of that name, add -inherit. Otherwise choose another name.',
+  // A token for peerings may lack the right to read the exports.
+  const exported = printable(
+    `${services.length > 0 ? listNames(services) : 'services'} to ${name}`,
   );
+  if ('found' in left && left.found === true)
+    throw new CommandError(
+      `Nothing was changed: this datacenter still exports ${exported}, which was deleted. ` +
+        'If the new peer may have that, and the intentions of that name, add -inherit. Otherwise choose another name.',
+    );
+  if (services.length > 0) terminal.err(`This datacenter exports ${exported} already.\n`);
 }
 
 async function generateToken(api: AgentApi, flags: Flags, terminal: Terminal): Promise<string> {
@@ -199,7 +205,7 @@ async function generateToken(api: AgentApi, flags: Flags, terminal: Terminal): P
     .flatMap((given) => given.split(','))
     .map((address) => address.trim());
   const body = JSON.stringify({ PeerName, Meta: metaOf(flags), ServerExternalAddresses });
-  await refuseInheritance(api, flags, PeerName);
+  await checkInheritance(api, flags, PeerName, terminal);
   const made = await attempt(`Error generating peering token for ${PeerName}`, () =>
     api.read('POST /v1/peering/token', {}, body),
   );
@@ -220,7 +226,7 @@ function isPrivate(address: string): boolean {
 async function establish(api: AgentApi, flags: Flags, terminal: Terminal): Promise<string> {
   const PeerName = required(flags, 'name');
   const given = required(flags, 'peering-token');
-  await refuseInheritance(api, flags, PeerName);
+  await checkInheritance(api, flags, PeerName, terminal);
   const read = given === '-' ? textOfFile(await terminal.readInput()) : undefined;
   const PeeringToken = read?.ok ? read.text.trim() : given;
   const body = JSON.stringify({ PeerName, PeeringToken, Meta: metaOf(flags) });

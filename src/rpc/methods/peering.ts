@@ -7,7 +7,7 @@ import { QueryMeta, QueryOptions, WriteRequest } from '../../model/blocks.ts';
 import { PeeringDescription } from '../../model/peering/peer-name.ts';
 import { ImportedService, PeerRoute, ResolvedExport } from '../../model/peering/peer-services.ts';
 import { Peering, TrustBundle } from '../../model/peering/peering.ts';
-import { list, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
+import { bool, list, pointer, str, struct, type TypeOf } from '../../wire/msgpack/schema.ts';
 import * as proto from '../../wire/protobuf-message.ts';
 import { ONLY_READS, phrase } from '../effect.ts';
 import type { GrpcForm, RpcMethod } from '../method.ts';
@@ -197,6 +197,18 @@ export const PEERING_ROUTES: RpcMethod<QueryOptions, TypeOf<typeof Routes>> = {
   effect: ONLY_READS,
   needs: { rights: () => [['service:write-any']] },
   sinceProtocol: 1,
+};
+
+const Inheritance = struct({ HasLeftExports: bool, ...QueryMeta.fields });
+
+/** Whether a new peer of this name would get the exports of a deleted one. Not part of Consul. */
+export const PEERING_INHERITANCE: RpcMethod<NamedRead, TypeOf<typeof Inheritance>> = {
+  name: 'Peering.Inheritance',
+  request: NamedRead,
+  reply: Inheritance,
+  effect: { does: 'read', object: ({ Name }) => Name },
+  needs: READS,
+  sinceProtocol: 2,
 };
 
 const ExchangeRequest = struct({ PeerID: str, EstablishmentSecret: str });

@@ -12,9 +12,14 @@ import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { bundlesFor, consumersOf, exportedNames } from '../../state/store/read/exports.ts';
 import { peeringByName, peerings, trustBundles } from '../../state/store/read/peering.ts';
 import { nameKey } from '../../state/store/table.ts';
-import { servicesTable } from '../../state/store/tables.ts';
+import {
+  configEntriesTable,
+  servicesTable,
+  systemMetadataTable,
+} from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { DialDeps } from '../peering/dial.ts';
+import { hasLeftExports, noteFormerPeer } from '../peering/former-peers.ts';
 import { gatewayRoutes } from '../peering/gateway-routes.ts';
 import { establish, generateToken, refuseSite, spendToken } from '../peering/offers.ts';
 import { type PeeringsView, withStatus } from '../peering/view.ts';
@@ -67,7 +72,9 @@ function writes(deps: PeeringDeps): readonly ServedMethod[] {
       await ready();
       const peering = peeringByName(deps.store.view(), Name);
       if (isLinked(peering)) refuseSite(deps.store.view(), Name);
-      if (peering?.DeletedAt === null) await markDeleted(deps, peering);
+      if (peering?.DeletedAt !== null) return {};
+      await noteFormerPeer(deps, peering.Name);
+      await markDeleted(deps, peering);
       return {};
     }),
   ];
@@ -92,6 +99,12 @@ function reads(deps: PeeringDeps): readonly ServedMethod[] {
         const found = result.find(({ Name }) => Name === nameKey(request.Name));
         return { index, result: { Peering: found ?? null } };
       }),
+    ),
+    serve(method.PEERING_INHERITANCE, (request, origin) =>
+      answerRead(deps, request, origin, (reader) => ({
+        index: maxIndex(reader, configEntriesTable.name, systemMetadataTable.name),
+        result: { HasLeftExports: hasLeftExports(reader, request.Name) },
+      })),
     ),
     serve(method.PEERING_TRUST_BUNDLE, (request, origin) =>
       answerRead(deps, request, origin, (reader) => {

@@ -5,6 +5,8 @@
 
 import * as z from 'zod/mini';
 
+export const TEXT = z.string();
+
 /** The shape of a list of texts, which most records have. */
 export const TEXTS = z.readonly(z.array(z.string()));
 

@@ -16,7 +16,15 @@ import * as federation from './federation-shapes.ts';
 import * as key from './key-shapes.ts';
 import * as login from './login-shapes.ts';
 import * as member from './member-shapes.ts';
-import { type Fate, type Rewritten, type Row, type Rows, TEXTS, type TextRow } from './row.ts';
+import {
+  type Fate,
+  type Rewritten,
+  type Row,
+  type Rows,
+  TEXT,
+  TEXTS,
+  type TextRow,
+} from './row.ts';
 import * as withdrawal from './withdrawal-shapes.ts';
 
 function row<Shape>(name: string, shape: z.ZodMiniType<Shape>, fate: Fate): Row<Shape> {
@@ -371,6 +379,15 @@ export const ROWS = {
     isSecret: false,
     triggersBackup: true,
     onSnapshotRestore: 'present-or-any',
+    forgottenOn: 'never',
+  }),
+
+  // Cluster peers
+  /** The names of deleted peers whose exports have stayed. */
+  formerPeers: rows('former-peer-', TEXT, {
+    isSecret: false,
+    triggersBackup: false,
+    onSnapshotRestore: 'snapshot',
     forgottenOn: 'never',
   }),
 

@@ -4,7 +4,7 @@ import { textOf } from '../../../base/errors/text.ts';
 import { QueryMeta, type QueryOptions } from '../../../model/blocks.ts';
 import { filterFields } from '../../../model/filter/fields.ts';
 import * as input from '../../../model/json/input.ts';
-import { anyObject, list, object, str } from '../../../model/json/output.ts';
+import { anyObject, bool, list, object, str } from '../../../model/json/output.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import {
   ImportedService,
@@ -136,6 +136,20 @@ export const PEERING_ROUTES = routesOf(
             {},
             shown(routesJson, ({ Routes }) => Routes),
           ),
+        ),
+    },
+    'GET /v1/internal/peering/inheritance': {
+      says: 'Says whether a deleted peer has left exports.',
+      parameters: { ...LOCAL_READ, name: text('Its name.') },
+      rpc: method.PEERING_INHERITANCE,
+      reply: bool,
+      handler: (http, context) =>
+        localRead(
+          http,
+          context,
+          method.PEERING_INHERITANCE,
+          { Name: http.query.get('name') },
+          shown(bool, ({ HasLeftExports }) => HasLeftExports),
         ),
     },
     'GET /v1/internal/peering/roots': {

@@ -58,6 +58,13 @@ function exportsOf({ body }: ConfigEntryRow): Exports {
   return exports;
 }
 
+/** Whether the entry gives anything to a peer of this name, whether it exists or not. */
+export function isConsumer(reader: StoreReader, peer: string): boolean {
+  return exportsIn(reader)
+    .values()
+    .some(({ peers }) => peers.has(peer));
+}
+
 /** The names of the peers that the entry gives a service to, whether they exist or not. */
 export function consumersOf(reader: StoreReader, service: string): ReadonlySet<string> {
   const exports = exportsIn(reader);
