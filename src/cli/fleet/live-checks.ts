@@ -120,10 +120,9 @@ export function listWarnings(
 ): readonly string[] {
   const { fleet } = source;
   const left = previous.Sites.filter((site) => !fleet.sites.has(site) && live.joined.has(site));
-  const shutOut = new Set([...fleet.suspended, ...left]);
-  const calls = shutOut.size > 0 ? [...AccessIndex.listCalls(index)] : [];
+  const calls = left.length > 0 ? [...AccessIndex.listCalls(index)] : [];
   const passing = calls.filter(
-    (call) => shutOut.has(call.caller.Peer) && index.judge(call).passes !== 'none',
+    (call) => left.includes(call.caller.Peer) && index.judge(call).passes !== 'none',
   );
   const remove = inSentence(mobius('federation remove', {}, blank('SITE')));
   return [
@@ -134,7 +133,7 @@ export function listWarnings(
     ...summarizeCalls(passing).map(
       ({ who, what }) => `${who} can still call ${what}, by rules that the file does not own.`,
     ),
-    ...listForeignShares(fleet, live, previous, [...shutOut]),
+    ...listForeignShares(fleet, live, previous, [...fleet.suspended, ...left]),
     ...listSuspendedInvitations(fleet, live),
     ...(left.length > 0
       ? [`The file no longer has ${describeSites(left)}. A site stays a member until ${remove}.`]

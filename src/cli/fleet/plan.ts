@@ -99,7 +99,11 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
   const declared = expandAccess(fleet);
   const wanted = listWantedItems(fleet, declared);
   const objects = compareObjects(fleet, live, previous, wanted);
-  const planned = overlayAccess(live.access, declared, objects);
+  const present = { ...live.access, Suspended: listSuspended(previous) };
+  const planned = {
+    ...overlayAccess(live.access, declared, objects),
+    Suspended: [...fleet.suspended],
+  };
   const index = new AccessIndex(planned);
 
   const reader = new BlockReader();
@@ -124,14 +128,14 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
       !changes.includes(one) &&
       one.division?.own?.Sources.some((rule) => listOwners(rule).length > 0),
   );
-  const effect = compareAccess(live.access, planned);
+  const effect = compareAccess(present, planned);
   const owned = objects.filter((one) => wanted.has(objectKey(one)) || one.after.length > 0);
   const { pending, final } = buildInventories(fleet, previous, objects, owned);
   return {
     changes,
     adopted,
     effect,
-    lost: findLostCalls(live.access, planned),
+    lost: findLostCalls(present, planned),
     devices: compareDevices(fleet, live),
     uninvited: previous.Sites.filter((site) => !fleet.sites.has(site) && live.invited.has(site)),
     conflicts: [

@@ -88,8 +88,7 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
     namedProblem(one, { ...more, site: Name, key: keyOf(one.id, datacenter, Name) });
   const isSite = isLinked(peering) && siteNamed(reader, Name) !== undefined;
   const link = sources.links.get(Name);
-  const services = sources.decided.listReopened(Name);
-  const isSuspended = sources.decided.hasSuspension(Name) && services.length === 0;
+  const isSuspended = sources.decided.hasSuspension(Name);
   const common = {
     Name,
     Kind: PLACE_KINDS[
@@ -158,10 +157,6 @@ function* peerRow(sources: PeerSources, peering: Peering, ports: PortsVerdict): 
   }
   const { Backup = null, Releases = [] } = (isSite && told?.Details?.Summary) || {};
   const columns = { Services, Backup, Releases };
-  if (services.length > 0) {
-    const fields = { peer: Name, services: firstFew(services), total: services.length };
-    problems.push(problem(found('site.let-in', fields)));
-  }
   const State = isSuspended ? 'suspended' : 'online';
   return { row: Site.of({ ...common, State, Report: 'current', ...columns }), problems };
 }

@@ -18,7 +18,7 @@ import { servicesTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { LINK_CALLS_MAX } from './claims.ts';
 import { hubIn } from './records.ts';
-import { readSuspensions } from './suspensions.ts';
+import { isSuspended } from './suspensions.ts';
 import type { SiteLinksView } from './view.ts';
 
 /** The `Refusal` of a call from a site that the hub's file suspends. */
@@ -96,20 +96,16 @@ export function callsForSite(
 ): readonly LinkCall[] {
   const from = (Peer: string, calls: readonly LinkCall[]) =>
     calls.filter((call) => call.Peer === site.name).map((call) => ({ ...call, Peer }));
-  const suspension =
-    site.calls.length > 0 ? readSuspensions(reader, site.name).get(site.name) : undefined;
+  const isShutOut = site.calls.length > 0 && isSuspended(reader, site.name);
   const refused = site.calls.flatMap((call) => {
     if (partners.includes(call.Peer)) {
-      const Refusal = suspension ? SUSPENDED : findClaimedRefusal(links, site.name, call);
+      const Refusal = isShutOut ? SUSPENDED : findClaimedRefusal(links, site.name, call);
       return Refusal ? { ...call, Service: qualifyService(call.Service, call.Peer), Refusal } : [];
     }
     if (call.Peer !== hub) return [];
-    const Refusal = findCallRefusal(reader, { ...call, Peer: site.name }, byDefault);
-    const isShutOut =
-      Refusal === 'intention' ||
-      !consumersOf(reader, call.Service).has(site.name) ||
-      suspension?.withheld.includes(call.Service.toLowerCase());
-    if (isShutOut && suspension !== undefined) return { ...call, Refusal: SUSPENDED };
+    const Refusal = isShutOut
+      ? SUSPENDED
+      : findCallRefusal(reader, { ...call, Peer: site.name }, byDefault);
     return Refusal ? { ...call, Refusal } : [];
   });
   return [

@@ -22,7 +22,6 @@ import { heed } from '../problems/found.ts';
 import { qualifyService, SUSPENDED } from '../sites/calls.ts';
 import { listCalledServices, readInventory } from '../sites/fleet.ts';
 import { hubIn, siteNamed } from '../sites/records.ts';
-import { readSuspensions } from '../sites/suspensions.ts';
 import type { SiteLinksView } from '../sites/view.ts';
 import { faultStatus } from './findings.ts';
 
@@ -37,8 +36,6 @@ export interface DecisionSources {
 export interface ReadDecisions extends Decisions {
   /** Whether a suspension is in force between this datacenter and `peer`, which is its site or its hub. */
   hasSuspension(peer: string): boolean;
-  /** The services of the file that a suspended site can call all the same, after a change by hand. */
-  listReopened(site: string): readonly string[];
   /** The ports of `reach` that are for this call. */
   listPorts(call: PortCall): readonly ReachPort[];
 }
@@ -59,7 +56,6 @@ export function readDecisions(
   const hub = once(() => hubIn(reader)?.name);
   const ports = once(() => indexPorts(reader));
   const called = once(() => listCalledServices(reader, datacenter));
-  const suspensions = once(() => readSuspensions(reader));
   const isInFleet = once(() => hasPortList(reader));
   const file = once(() => {
     const inventory = hub() === undefined ? readInventory(reader) : undefined;
@@ -85,7 +81,6 @@ export function readDecisions(
               one.Service === (place === hub() ? service : qualifyService(service, place)),
           ),
     hasSuspension: (peer) => file().suspended.has(peer) || listRefused(peer).length > 0,
-    listReopened: (site) => (file().suspended.has(site) && suspensions().get(site)?.reopened) || [],
     hasRemoved: (place) =>
       siteNamed(reader, place)?.removed === true ||
       charterIn(reader).Removed.includes(place) ||

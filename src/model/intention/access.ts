@@ -42,6 +42,8 @@ export interface Access {
   readonly Default: string;
   /** The services that have lost their last instance, so that no call reaches them. */
   readonly Ended?: readonly string[];
+  /** The sites that a fleet's file suspends, so that no export reaches them. */
+  readonly Suspended?: readonly string[];
 }
 
 /** A `*` on either side stands for all names that have no call of their own in the same list. */
@@ -87,8 +89,10 @@ export class AccessIndex {
   readonly #exports = new Map<string, Set<string>>();
   readonly #default: string;
   readonly #ended: ReadonlySet<string>;
+  readonly #suspended: ReadonlySet<string>;
 
-  constructor({ Intentions, Exports, Default, Ended = [] }: Access) {
+  constructor({ Intentions, Exports, Default, Ended = [], Suspended = [] }: Access) {
+    this.#suspended = new Set(Suspended);
     this.#ended = new Set(Ended.map((service) => service.toLowerCase()));
     this.#default = Default;
     for (const rule of Intentions) {
@@ -131,7 +135,8 @@ export class AccessIndex {
     const peer = call.caller.Peer.toLowerCase();
     const isOffered =
       peer === '' ||
-      [call.service.toLowerCase(), ANY].some((name) => this.#exports.get(name)?.has(peer));
+      (!this.#suspended.has(peer) &&
+        [call.service.toLowerCase(), ANY].some((name) => this.#exports.get(name)?.has(peer)));
     const isReached = isOffered && !this.#ended.has(call.service.toLowerCase());
     return { passes: isReached ? passes : 'none', rule, isOffered };
   }

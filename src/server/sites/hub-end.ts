@@ -7,8 +7,8 @@
  * | --- | --- |
  * | `calls` | report its status and its gateways, and call the methods that are marked `forSites`; no token counts |
  * | `peering` | export its own services, and import those that are exported to it |
- * | `mesh` | connect to the sidecar of a service that is exported to it |
- * | either of the last two, for another site | the same there, if each of the two wants the other; a suspended site gets no `mesh` |
+ * | `mesh` | connect to the sidecar of a service that is exported to it. A suspended site gets no such stream. |
+ * | either of the last two, for another site | the same there, if each of the two wants the other |
  * | `peering`, for another datacenter | the same there, if the shape lets the two talk. Only gateways carry their calls. |
  */
 
@@ -91,6 +91,8 @@ interface HubState {
 
 export class HubEnd implements SiteLinkServer {
   readonly #deps: EndDeps;
+  /** For `mesh` streams, which end with a suspension. */
+  readonly #callDeps: EndDeps;
   readonly #site: string;
   readonly #key: string;
   readonly #registry: RpcRegistry;
@@ -117,6 +119,7 @@ export class HubEnd implements SiteLinkServer {
     reported: (told: SiteReport) => void,
   ) {
     this.#deps = deps;
+    this.#callDeps = { ...deps, network: untilSuspended(deps, site) };
     this.#site = site;
     this.#key = key;
     this.#peerings = new PeeringStreams(deps, address);
@@ -158,8 +161,11 @@ export class HubEnd implements SiteLinkServer {
 
   opened(stream: ByteStream, kind: StreamKind, party: string | undefined): void {
     const [deps, site] = [this.#deps, this.#site];
-    if (party !== undefined) this.#relay(stream, kind, party);
-    else if (kind === 'mesh') void passToGateway(deps, stream, site);
+    if (kind === 'mesh' && isSuspended(deps.store.view(), site)) {
+      deps.logRefusal(`${site} makes a call, but it is suspended`);
+      turnAway(stream);
+    } else if (party !== undefined) this.#relay(stream, kind, party);
+    else if (kind === 'mesh') void passToGateway(this.#callDeps, stream, site);
     else if (kind === 'peering') this.#peerings.take(stream, site);
     else if (kind === 'calls' && this.#conversations < 2 * LINK_LIMITS.calls)
       this.#converse(stream);
@@ -210,14 +216,12 @@ export class HubEnd implements SiteLinkServer {
   }
 
   #relay(stream: ByteStream, kind: StreamKind, party: string): void {
-    const { clock, network } = this.#deps;
+    const { clock, network } = kind === 'mesh' ? this.#callDeps : this.#deps;
     const { bucket } = takeToken(this.#relays, RELAYED, clock.monotonic());
     const hasRoom = bucket.tokens >= 0 && (this.#relaying.get(party) ?? 0) < RELAYED.burst;
     const far = hasRoom ? this.#relayed(kind, party) : undefined;
     if (far === undefined || far instanceof Error) {
-      const why = hasRoom
-        ? 'it is suspended, or that site is offline or not its partner'
-        : 'it opens too many';
+      const why = hasRoom ? 'that site is offline or not its partner' : 'it opens too many';
       if (kind === 'mesh') this.#deps.logRefusal(`${this.#site} calls another site, but ${why}`);
       turnAway(stream);
       return;
@@ -226,13 +230,7 @@ export class HubEnd implements SiteLinkServer {
       void this.#relaying.set(party, (this.#relaying.get(party) ?? 0) + more);
     this.#relays = bucket;
     count(1);
-    // A call outlasts this link if it is resumed, so it has a watch of its own.
-    const unwatch =
-      kind === 'mesh' ? watchSuspension(this.#deps.store, this.#site, () => stream.reset()) : null;
-    const closed = (): void => {
-      count(-1);
-      unwatch?.();
-    };
+    const closed = (): void => count(-1);
     network.join(stream, far, { forward: () => {}, backward: () => {}, closed });
   }
 
@@ -257,7 +255,6 @@ export class HubEnd implements SiteLinkServer {
     if (!isAllowed || !link || link.isSilent || (kind !== 'mesh' && kind !== 'peering')) {
       return new Error(`no link leads to ${party}`);
     }
-    if (kind === 'mesh' && isSuspended(reader, this.#site)) return new Error('it is suspended');
     return link.open(kind, this.#site);
   }
 
@@ -296,6 +293,21 @@ export class HubEnd implements SiteLinkServer {
       },
     });
   }
+}
+
+/** The network, whose joined streams are reset when the site is suspended. A resumed call outlasts its link, so each has its own watch. */
+function untilSuspended({ network, store }: EndDeps, site: string): EndDeps['network'] {
+  return {
+    connectTcp: (options) => network.connectTcp(options),
+    join(near, far, counts) {
+      const unwatch = watchSuspension(store, site, () => near.reset());
+      const closed: typeof counts.closed = (...how) => {
+        unwatch();
+        counts.closed(...how);
+      };
+      return network.join(near, far, { ...counts, closed });
+    },
+  };
 }
 
 /** `Problems` of the result has the critical ones, as the hub has worded them. */

@@ -175,7 +175,6 @@ test('the plan names what a suspended site keeps, and a doubtful caller', () => 
   };
   expect(planFleet(read(FILE.replace('reports', 'reprots')), live).warnings).toEqual([
     'f:9:40: no caller named reprots is known. Did you mean "reports"?',
-    'till in shop-3 can still call mail, by rules that the file does not own.',
     'The keys under news/ still go to shop-3, by a share that the file does not own.',
   ]);
 });

@@ -93,8 +93,8 @@ test('a sibling only has calls passed on', () => {
   ]);
 });
 
-test('what a suspension withholds is refused in a tunnel and through the link', () => {
-  const places = [{ ...place('shop'), withheld: ['db'] }, place('plant')];
+test('a suspended site is refused in a tunnel and through the link', () => {
+  const places = [{ ...place('shop'), isSuspended: true }, place('plant')];
   const peerTargets = new Map(PLACES.map((caller) => [nameOf(caller, 'hub'), { local: 'db' }]));
   const own = { datacenter: 'hub', trustDomain: 'hub.consul', peerTargets };
   const boundary = new SiteBoundary({ places, siblings: [] }, own);

@@ -40,16 +40,37 @@ export function isInFile({ fleets }: Scene, { name, partner }: Datacenter): bool
   return partner !== undefined && !!fleets.get(partner)?.grants.some(({ site }) => site === name);
 }
 
-/** The status shows each call from such a place to its hub that is refused as a part of the suspension. */
 export function isSuspended(scene: Scene, place: Datacenter): boolean {
   const fleet = place.partner && scene.fleets.get(place.partner);
   return scene.datacenters.includes(place) && fleet?.suspended.includes(place.name) === true;
 }
 
+/** Whether the route is granted, but rests because it leaves a suspended site. */
+export function isResting(scene: Scene, { state, from, to }: Route): boolean {
+  const isLeaving = from.datacenter !== to.datacenter;
+  return state === 'works' && isLeaving && isSuspended(scene, from.datacenter);
+}
+
+export function listWorkingRoutes(scene: Scene): readonly Route[] {
+  return scene.routes.filter((route) => route.state === 'works' && !isResting(scene, route));
+}
+
+/** Runs `act`, which begins or ends a suspension. Meanwhile the granted calls of the site may pass or fail. */
+export async function changeSuspension(scene: Scene, site: Datacenter, act: () => Promise<void>) {
+  const routes = scene.routes.filter(
+    ({ state, from }) => state === 'works' && from.datacenter === site,
+  );
+  for (const route of routes) route.state = 'changing';
+  await act();
+  for (const route of routes) if (route.state === 'changing') route.state = 'works';
+}
+
 /** The route of a suspended site that a problem is about. */
 export function findSuspendedRoute(scene: Scene, key: string): Route | undefined {
   return scene.routes.find(
-    (route) => route.isOfFile && isSuspended(scene, route.from.datacenter) && isAbout(key, route),
+    (route) =>
+      (isResting(scene, route) || (route.isOfFile && isSuspended(scene, route.from.datacenter))) &&
+      isAbout(key, route),
   );
 }
 

@@ -64,9 +64,11 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   const exported = { Kind: 'exported-services', Name: 'default' };
   await scene.own(hub, 'PUT', '/v1/config', { ...exported, Services: [{ Name: 'db', Consumers }] });
   await fleet.succeed('intention create -replace till@shop-1 db');
+  await wait(5 * SECOND_MS);
+  expect(await scene.call(first, 15_432)).toBe('');
   expect(await read(hub)).toMatchObject({
-    Problems: [{ Kind: 'site.let-in' }],
-    Summary: expect.not.stringContaining('Suspended'),
+    Problems: [],
+    Summary: expect.stringContaining('Suspended'),
   });
   await fleet.apply(shopsFile(SHOPS, 'suspended = ["shop-1"]'), '-yes -overwrite');
   expect((await read(hub)).Problems).toEqual([]);
@@ -84,24 +86,25 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   }
 });
 
-test('a suspension ends open connections although * is exported by hand', LONG, async () => {
-  const { fleet, scene, hub, first, second, wait } = await startFleet();
-  const Consumers = SHOPS.map((Peer) => ({ Peer }));
-  const Services = ['db', '*'].map((Name) => ({ Name, Consumers }));
-  await scene.own(hub, 'PUT', '/v1/config', {
-    Kind: 'exported-services',
-    Name: 'default',
-    Services,
-  });
-  const calls = [await scene.connect(first, 15_432), await scene.connect(second, 15_432)];
+test('a suspension also ends the calls that rules outside the file allow', LONG, async () => {
+  const { fleet, scene, hub, first, second, read, wait } = await startFleet(
+    `${FOLLOW} reach "mail.hub" { as = "till", port = 16000 }`,
+  );
+  await fleet.succeed('expose -allow=till@shop-1 mail 5432');
+  await scene.reaches(first, 16_000, hub);
+  const calls = [await scene.connect(first, 16_000), await scene.connect(second, 15_432)];
   expect(calls.map(({ isOpen }) => isOpen)).toEqual([true, true]);
-  await fleet.apply(shopsFile(SHOPS, 'suspended = ["shop-1"]'));
+  const text = await fleet.apply(shopsFile(SHOPS, 'suspended = ["shop-1"]'));
+  expect(text).toMatch(/till in shop-1 loses.* mail/);
+  expect(text).not.toContain('can still call');
   await wait(2 * SECOND_MS);
   expect(calls.map(({ isOpen }) => isOpen)).toEqual([false, true]);
-  expect(await scene.call(first, 15_432)).toBe('');
+  expect(await scene.call(first, 16_000)).toBe('');
+  await wait(70 * SECOND_MS);
+  for (const host of [hub, first]) expect((await read(host)).Problems).toEqual([]);
 
-  await fleet.succeed('intention create -replace till@shop-1 db');
-  await scene.reaches(first, 15_432, hub);
+  expect(await fleet.apply(shopsFile(SHOPS))).toMatch(/till in shop-1 gains.* mail/);
+  await scene.reaches(first, 16_000, hub);
 });
 
 test('where a file owns a rule or a port, the remedy is an edit of that file', LONG, async () => {

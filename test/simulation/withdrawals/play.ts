@@ -100,7 +100,9 @@ class Judge {
     const grant = await WAYS[name](this.#setting);
     if (grant === undefined) return;
     const right = Object.values(RIGHTS).find((one) => one.withdrawals.some((way) => way === name));
-    const trials = await this.#begin(grant.holder, right?.uses ?? []);
+    const trials: Tried[] = [];
+    for (const holder of [grant.holder, ...(grant.others ?? [])])
+      trials.push(...(await this.#begin(holder, right?.uses ?? [])));
     await this.#beforeBystanders(name, grant.neighbours, async () => {
       const outcome = await grant.withdraw();
       if (REPORTING.includes(name)) this.#checkReport(name, outcome as Outcome);

@@ -25,6 +25,8 @@ import { KEYS, sharedPrefix, USES } from './uses.ts';
 
 export interface Grant {
   readonly holder: Holder;
+  /** Further holders that lose their right by the same withdrawal. */
+  readonly others?: readonly Holder[];
   /** Other callers of the same service. They keep their right. */
   readonly neighbours: readonly Holder[];
   /** Resolves when the operator has been told that the right is withdrawn. */
@@ -218,7 +220,10 @@ async function byFleetFile(setting: Setting, how: 'edit' | 'suspend'): Promise<G
   await apply(names, []);
   const grant = await callersOf(setting, names, service);
   if (how === 'edit') return { ...grant, withdraw: () => apply([names[1]], []) };
-  return { ...grant, neighbours: [], withdraw: () => apply(names, [from.name]) };
+  // The site also loses what it was given outside the file.
+  const { holder: byHand } = await twoCallers(setting);
+  const withdraw = () => apply(names, [from.name]);
+  return { holder: grant.holder, others: [byHand], neighbours: [], withdraw };
 }
 
 /** The block `expose` in the configuration of the service's host. */

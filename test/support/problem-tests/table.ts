@@ -72,7 +72,7 @@ export const PRODUCED_IN: KindsBy = {
   'simulation/sites/lineage.test.ts': 'lineage.went-back',
   'simulation/diagnosis/hosts-off.test.ts': 'server.left-out spare.service',
   'simulation/sites/tunnels.test.ts': 'site.no-tunnel',
-  'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable site.let-in',
+  'simulation/sites/decisions.test.ts': 'calls.suspended service.unreachable',
   'simulation/diagnosis/running-hosts.test.ts': 'node.expelled node.isolated',
   'simulation/diagnosis/status-table.test.ts': `
     agent.cut-off datacenter.cut-off disk.low disk.unwritable leader.none node.degraded node.failing
@@ -121,7 +121,7 @@ export const CURED_IN: KindsBy = {
 /** By reason: the kinds whose remedy has a command that changes something, and that `cure` does not run. */
 export const NOT_CURED: KindsBy = {
   "The remedy edits the fleet's file and applies it, as `simulation/sites/decisions.test.ts` does to end a suspension.":
-    'calls.suspended peering.export-failed site.let-in site.ports',
+    'calls.suspended peering.export-failed site.ports',
   'The remedy is `services deregister`, as that of `gateway.down`, for a registration that the operator does not know.':
     'gateway.address-refused gateway.stray',
   '`interop/federation/fault-table.test.ts` runs the printed command with real processes, and waits until the federation is healthy.': `

@@ -32,7 +32,7 @@ import { routesOf } from '../operation.ts';
 import { written } from '../options.ts';
 import { DC, text } from '../parameters.ts';
 
-type Report = Required<Omit<AccessReport, 'Ended'>>;
+type Report = Required<Omit<AccessReport, 'Ended' | 'Suspended'>>;
 
 const exportsJson = list(object<ServiceExport>({ Service: str, Peers: list(str) }));
 const reportJson = object<Report>({

@@ -3,7 +3,6 @@
 import { blank, mobius } from '../../../base/shell/command.ts';
 import { advice, type Remedy } from '../../../base/shell/remedy.ts';
 import { problem } from '../declaration.ts';
-import { listed } from '../words.ts';
 
 /** A site is expected to be off at times, so that is only a warning. */
 const OF_SITE = { health: 'warning', follows: [] } as const;
@@ -30,17 +29,6 @@ export const SITE_PROBLEMS = {
     cause: ({ peer }) => `The site ${peer} is offline.`,
     remedy: ({ peer }) =>
       advice`If it should run, ${mobius('federation sites')} on one of its servers says why it cannot dial. If it is lost or stolen, run ${mobius('federation remove', { replace: true }, peer)}.`,
-  }),
-  'site.let-in': problem({
-    ...OF_SITE,
-    means:
-      'a [suspended site](../operate/fleet.md#suspend-a-shop) can call a service of the file, because somebody has allowed that by hand',
-    fields: { peer: 'name', services: 'texts', total: 'count' },
-    heeds: 'nothing',
-    cause: ({ peer, services, total }) =>
-      `The fleet's file suspends ${peer}, but a change by hand lets it call ${listed(services, total)}.`,
-    remedy: ({ peer }) =>
-      advice`To shut ${peer} out again, run ${mobius('apply', { overwrite: true }, blank('FILE'))}, which first lists all changes by hand that it undoes. To end the suspension, take ${peer} off that list in the file, and apply it.`,
   }),
   'guest.not-allowed': problem({
     ...OF_SITE,

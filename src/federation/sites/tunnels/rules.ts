@@ -6,6 +6,7 @@
  * | It comes from | It may reach |
  * | --- | --- |
  * | a site, at its hub | a service that is exported to that site, or one that a partner or another datacenter exports to it |
+ * | a suspended site, at its hub | nothing |
  * | the hub, at a site | a service that is exported to the hub, or to the partner that the hub names |
  * | a sibling: another gateway of this datacenter | a site or the hub, through a tunnel of this gateway |
  */
@@ -35,13 +36,12 @@ export interface LinkedPlace {
   readonly hasTunnels: boolean;
   /** At a hub: the public keys with which the site's gateways may open tunnels. */
   readonly keys: readonly string[];
-  /** At a hub: the sites that it may call, because each of the two has asked for the other. A suspended site has none. */
+  /** At a hub: the sites that it may call, because each of the two has asked for the other. */
   readonly partners: readonly string[];
-  /** At a hub: the other datacenters that may call it, and that it may call unless it `isSuspended`. */
+  /** At a hub: the other datacenters that may call it, and that it may call. */
   readonly datacenters?: readonly string[];
+  /** At a hub: it may be called, but may call nobody. */
   readonly isSuspended?: boolean;
-  /** At a hub: the services that it has lost by a suspension, although they are exported to it. */
-  readonly withheld?: readonly string[];
 }
 
 /** What a site's gateways need to dial its hub. */
@@ -111,8 +111,6 @@ export class SiteBoundary {
   readonly #own: OwnPlace;
   readonly #byName: ReadonlyMap<string, LinkedPlace>;
   readonly #byDomain: ReadonlyMap<string, LinkedPlace>;
-  /** The server names of the exports that suspended sites have lost. */
-  readonly #withheld: ReadonlySet<string>;
 
   constructor(rules: SiteRules, own: OwnPlace) {
     this.rules = rules;
@@ -120,11 +118,6 @@ export class SiteBoundary {
     this.#byName = new Map(rules.places.map((one) => [one.name, one]));
     const known = rules.places.filter(({ domain }) => domain !== '');
     this.#byDomain = new Map(known.map((one) => [one.domain.toLowerCase(), one]));
-    this.#withheld = new Set(
-      rules.places.flatMap(({ name, withheld = [] }) =>
-        withheld.map((service) => exportedName(service, name, own.trustDomain).toLowerCase()),
-      ),
-    );
   }
 
   placeNamed(name: string): LinkedPlace | undefined {
@@ -153,6 +146,7 @@ export class SiteBoundary {
   judge(arrival: SiteArrival, { serverName, alpn }: ClientHello): SiteCall | string {
     const from = this.#originOf(arrival);
     if (from === undefined) return 'it comes in the name of another';
+    if (this.#byName.get(from)?.isSuspended) return 'its site is suspended';
     if (serverName === null || !isOfSidecar(alpn)) {
       return 'it is not the connection of a sidecar';
     }
@@ -205,20 +199,17 @@ export class SiteBoundary {
   /** Whether an open call is still allowed. It goes on while the exports are being read again. */
   mayGoOn({ from, to, serverName }: SiteCall): boolean {
     const { datacenter, peerTargets } = this.#own;
+    if (this.#byName.get(from)?.isSuspended) return false;
     if (to !== undefined)
       return from === datacenter ? this.#byName.has(to) : this.#arePartners(from, to);
-    const isExported = this.#byName.has(from) && peerTargets?.has(serverName) !== false;
-    return isExported && !this.#withheld.has(serverName);
+    return this.#byName.has(from) && peerTargets?.has(serverName) !== false;
   }
 
   /** Whether this hub passes on the calls of one place to another. One of the two may be a datacenter. */
   #arePartners(from: string, to: string): boolean {
     const caller = this.#byName.get(from);
     if (caller === undefined) return this.#byName.get(to)?.datacenters?.includes(from) === true;
-    return (
-      caller.partners.includes(to) ||
-      (!caller.isSuspended && caller.datacenters?.includes(to) === true)
-    );
+    return caller.partners.includes(to) || caller.datacenters?.includes(to) === true;
   }
 
   /** The place in which a connection has begun, as far as its sender may claim that. */

@@ -29,7 +29,7 @@ import { shapeAmong } from '../../paths/stored.ts';
 import type { WriteCommand } from '../../replication/identity.ts';
 import { ANY_SITE, wantEachOther } from '../called-sites.ts';
 import { DATACENTER_MARK, type Hub, hubIn, markOf, type Site, sitesIn } from '../records.ts';
-import { readSuspensions } from '../suspensions.ts';
+import { readSuspended } from '../suspensions.ts';
 import { type DialedHub, type LinkedPlace, type SiteRules, usableKeys } from './rules.ts';
 
 /** The most gateways of its hub to which a site opens tunnels. */
@@ -169,28 +169,24 @@ function readSites(reader: StoreReader, sites: readonly Site[]): readonly Place[
     }),
   );
   const shape = shapeAmong(configEntries(reader, SHAPE_KIND).result);
-  const suspensions = readSuspensions(reader);
+  const suspended = new Set(readSuspended(reader));
   return sites.map(({ name }) => {
     const { keys = [], wanted = [], datacenters = [] } = admitted.get(name) ?? {};
     const partners = (wanted.includes(ANY_SITE) ? [...admitted.keys()] : wanted).filter(
       (other) =>
-        !suspensions.has(name) &&
         wantEachOther(
           { name, wanted },
           { name: other, wanted: admitted.get(other)?.wanted ?? [] },
-        ) &&
-        !areApart(shape, name, other),
+        ) && !areApart(shape, name, other),
     );
-    const { withheld = [] } = suspensions.get(name) ?? {};
     const far = datacenters.filter((other) => !areApart(shape, name, other));
-    const isSuspended = suspensions.has(name);
     return {
       name,
       hasTunnels: admitted.has(name),
       keys,
       partners,
-      withheld,
-      ...(far.length > 0 && { datacenters: far, isSuspended }),
+      ...(suspended.has(name) && { isSuspended: true }),
+      ...(far.length > 0 && { datacenters: far }),
     };
   });
 }

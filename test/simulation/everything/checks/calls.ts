@@ -5,7 +5,7 @@
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
 import { callOnce } from '../calling.ts';
-import { isSuspended } from '../fleets.ts';
+import { isResting } from '../fleets.ts';
 import { type Route, type Scene, Violation } from '../scene.ts';
 import { problemsNow } from './status.ts';
 
@@ -20,11 +20,16 @@ export function textOfRoute({ caller, from, service, to }: Route): string {
 }
 
 /** Makes calls, and resolves with what is wrong about them. */
-export async function wrongCall(route: Route, tries: number): Promise<string | undefined> {
+export async function wrongCall(
+  scene: Scene,
+  route: Route,
+  tries: number,
+): Promise<string | undefined> {
   for (let made = 0; made < tries; made += 1) {
-    const { state, to } = route;
+    const readState = () => (isResting(scene, route) ? 'closing' : route.state);
+    const [state, { to }] = [readState(), route];
     const answer = await callOnce(route);
-    if (route.state !== state || state === 'changing') return undefined;
+    if (readState() !== state || state === 'changing') return undefined;
     if (answer === (state === 'works' ? to.host.name : '')) continue;
     if (state === 'denied') throw new Violation(`A denied call has passed: ${textOfRoute(route)}.`);
     if (state === 'closing') return `${textOfRoute(route)} passes, although it is denied`;
@@ -53,10 +58,8 @@ export class Callers {
     for (;;) {
       await scene.stage.pause(PAUSE_MS * random.between(0.5, 1.5));
       const looks = scene.routes.map(async (route) => {
-        const text = await wrongCall(route, this.#suspects.has(route) ? CLOSER_TRIES : 1);
-        // A green status promises no call of a suspended site. It must still work once all has healed.
-        const isExcused = route.state === 'works' && isSuspended(scene, route.from.datacenter);
-        return text === undefined || isExcused ? [] : [{ route, text }];
+        const text = await wrongCall(scene, route, this.#suspects.has(route) ? CLOSER_TRIES : 1);
+        return text === undefined ? [] : [{ route, text }];
       });
       const wrong = (await Promise.all(looks)).flat();
       const isGreen = wrong.length > 0 && (await problemsNow(scene, random)).length === 0;

@@ -12,7 +12,8 @@ import { checkWrites, checkWritesIfReadable } from './writes.ts';
 /** A datacenter may still need another remedy before it answers. `checkHealed` then makes up for that. */
 export async function checkAfterRemedy(scene: Scene): Promise<void> {
   try {
-    for (const route of scene.routes) if (route.state === 'denied') await wrongCall(route, 1);
+    for (const route of scene.routes)
+      if (route.state === 'denied') await wrongCall(scene, route, 1);
     for (const datacenter of scene.datacenters) await checkWritesIfReadable(scene, datacenter);
     for (const hub of listHubsWithFile(scene)) await checkFile(scene, hub);
   } catch (error) {

@@ -2,6 +2,7 @@
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
 import { holdCall } from '../calling.ts';
+import { listWorkingRoutes } from '../fleets.ts';
 import { findLeader } from '../lasting/core.ts';
 import { ask } from '../operator.ts';
 import { type Datacenter, type Route, type Scene, serversOf, Violation } from '../scene.ts';
@@ -15,8 +16,8 @@ const AFTERMATH_MS = 50 * SECOND_MS;
 
 /** All must be well before. Does nothing on a stage whose hosts cannot hold a connection. */
 export async function checkElections(scene: Scene): Promise<void> {
-  const routes = scene.routes.filter(
-    (route) => route.state === 'works' && listPlaces(route).some(({ kind }) => kind === 'site'),
+  const routes = listWorkingRoutes(scene).filter((route) =>
+    listPlaces(route).some(({ kind }) => kind === 'site'),
   );
   const electing = [...new Set(routes.flatMap(listPlaces))].filter(
     (place) => serversOf(place).length >= 3,

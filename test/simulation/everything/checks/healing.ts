@@ -44,7 +44,7 @@ export async function untilHealed(scene: Scene): Promise<void> {
 async function doubtsOf(scene: Scene): Promise<readonly string[]> {
   const all = await Promise.all([
     ...scene.nodes.map(({ name, isReady }) => (isReady ? undefined : `${name} is not ready`)),
-    ...scene.routes.map((route) => wrongCall(route, 2)),
+    ...scene.routes.map((route) => wrongCall(scene, route, 2)),
     ...[...scene.claims.values()].map(async ({ text, doubt }) => {
       const found = await doubt();
       return found && `it is not true that ${text}: ${found}`;

@@ -5,6 +5,7 @@
  */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
+import { listWorkingRoutes } from '../fleets.ts';
 import type { Planned } from '../operation.ts';
 import { run } from '../operator.ts';
 import { type Route, type Scene, storyTime, Violation } from '../scene.ts';
@@ -47,7 +48,7 @@ export function withOutageCheck(scene: Scene, planned: Planned): Planned {
 }
 
 async function runUnderCalls(scene: Scene, planned: Planned): Promise<void> {
-  const routes = scene.routes.filter(({ state }) => state === 'works');
+  const routes = listWorkingRoutes(scene);
   const held = await Promise.all(routes.map(({ from, port }) => from.host.hold?.(port)));
   const callers = new DenseCallers(scene, routes, planned);
   await planned.run();

@@ -95,7 +95,7 @@ async function untilNoticed(scene: Scene, route: Route): Promise<void> {
     if (problems.some(({ Cause }) => Cause.includes(route.service))) return;
     greenSinceMs = problems.length > 0 ? undefined : (greenSinceMs ?? stage.nowMs());
     if (stage.nowMs() - (greenSinceMs ?? stage.nowMs()) < NOTICE_MS) continue;
-    const wrong = await wrongCall(route, 1);
+    const wrong = await wrongCall(scene, route, 1);
     if (wrong === undefined) return;
     throw new Violation(`The status has been green for a minute, but ${wrong}.`);
   }

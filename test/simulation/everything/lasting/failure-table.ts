@@ -78,7 +78,9 @@ export const FAILURES: Readonly<Record<string, (failure: Failure) => Promise<Exp
     const sign = () => request(survivor, 'GET', `/v1/agent/connect/ca/leaf/new${scene.number()}`);
     await demandWork(scene, [...stops, sign()]);
     const work = switchOff(serversOf(east).slice(0, -1));
-    const callsWithin = scene.routes.map(callService).filter((call) => isWithin(call, east));
+    const callsWithin = scene.routes
+      .map((route) => callService(scene, route))
+      .filter((call) => isWithin(call, east));
     return {
       stops: [...stops, sign()],
       goesOn: [

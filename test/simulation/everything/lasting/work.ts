@@ -83,7 +83,7 @@ export function listWork(
       .map((node) => makeBackup(scene, node)),
     ...scene.routes
       .filter((route) => route.state === 'works' && isAmong(route, healthy))
-      .map(callService),
+      .map((route) => callService(scene, route)),
   ];
 }
 
@@ -197,12 +197,12 @@ function makeBackup(scene: Scene, node: Node): Work {
   };
 }
 
-export function callService(route: Route): Work {
+export function callService(scene: Scene, route: Route): Work {
   return {
     text: textOfRoute(route),
     route,
     between: [route.from.datacenter, route.to.datacenter],
     tries: TRIES,
-    attempt: async () => (await wrongCall(route, 1)) && 'the service has not answered',
+    attempt: async () => (await wrongCall(scene, route, 1)) && 'the service has not answered',
   };
 }

@@ -1,6 +1,6 @@
 /** A site follows a fleet's file, which opens a port there, suspends the site, and withdraws the port. */
 
-import { applyFleet, type Blocks, isInFile } from '../fleets.ts';
+import { applyFleet, type Blocks, changeSuspension, isInFile } from '../fleets.ts';
 import type { Operation } from '../operation.ts';
 import { ask, insist } from '../operator.ts';
 import { type Route, serversOf } from '../scene.ts';
@@ -49,9 +49,11 @@ export const applyFile: Operation = (scene, places) => {
       await configure({ follow: { shops: { ports: port } } });
       await apply({ group: { shops }, service: allowed });
       await awaitAnswer(to.host.name);
-      await apply({ group: { shops: { ...shops, suspended: [site.name] } }, service: allowed });
-      await awaitAnswer('');
-      await apply({ group: { shops: { sites: [site.name] } } });
+      await changeSuspension(scene, site, async () => {
+        await apply({ group: { shops: { ...shops, suspended: [site.name] } }, service: allowed });
+        await awaitAnswer('');
+        await apply({ group: { shops: { sites: [site.name] } } });
+      });
       await scene.until(`Closing port ${port}`, async () => {
         const { status, text } = await ask(from, 'GET', '/v1/agent/sidecars');
         return status === 200 && !text.includes(`reach-${port}`) ? undefined : text;

@@ -1,7 +1,7 @@
 /** The operator looks into a site, calls it as ssh would, and restarts it, with commands at its hub only. */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
-import { applyFleet, isInFile } from '../fleets.ts';
+import { applyFleet, isInFile, listWorkingRoutes } from '../fleets.ts';
 import type { Node } from '../node.ts';
 import type { Operation } from '../operation.ts';
 import { attempt, begin, demand, insist, type Line, nodeAt, runFor } from '../operator.ts';
@@ -75,9 +75,7 @@ function collectArchive(scene: Scene, hub: Datacenter, site: Datacenter): Promis
 }
 
 async function troubleshoot(scene: Scene, hub: Datacenter, site: Datacenter): Promise<void> {
-  const route = scene.routes.find(
-    ({ from, state }) => state === 'works' && serversOf(site).includes(from),
-  );
+  const route = listWorkingRoutes(scene).find(({ from }) => serversOf(site).includes(from));
   if (route === undefined) return;
   const { caller, from, service, port } = route;
   const flags = [`-datacenter=${site.name}`, `-node=${from.name}`];

@@ -1,7 +1,7 @@
 /** A site gets a call by the file of its hub, and is suspended there. The next time, its suspension ends. */
 
 import { SECOND_MS } from '../../../../src/base/time.ts';
-import { applyFleet, fleetOf, isInFile } from '../fleets.ts';
+import { applyFleet, changeSuspension, fleetOf, isInFile } from '../fleets.ts';
 import type { Operation } from '../operation.ts';
 import { nodeAt } from '../operator.ts';
 import type { Datacenter, Route, Scene } from '../scene.ts';
@@ -23,8 +23,10 @@ export const suspend: Operation = (scene, places) => {
       const routes = scene.routes.filter((one) => one.isOfFile && one.from.datacenter === site);
       for (const route of routes) route.state = 'changing';
       const others = fleet.suspended.filter((name) => name !== site.name);
-      fleet.suspended = isSuspended ? others : [...others, site.name];
-      await applyFleet(scene, hub);
+      await changeSuspension(scene, site, async () => {
+        fleet.suspended = isSuspended ? others : [...others, site.name];
+        await applyFleet(scene, hub);
+      });
       for (const route of routes) route.state = isSuspended ? 'works' : 'closing';
       await scene.stage.pause(REPORTS_MS);
     },
