@@ -193,7 +193,12 @@ export async function serverParts(given: Foundation, fsm: Fsm): Promise<ServerPa
     fetches: ofStatus.fetches,
   });
   const members = membersParts(base, raft, rpc, deps, secrets.deps);
-  const withdrawals = withdrawalDuties(base, rpc, deps, { acls: stored, others: members.partners });
+  const withdrawals = withdrawalDuties(
+    base,
+    rpc,
+    { ...deps, status },
+    { acls: stored, others: members.partners },
+  );
   const barrier = withFounding(deps, primary.barrierFor('leader-duties'));
   const peering = peeringParts(base, raft, deps);
   const sites = siteParts(base, raft, rpc, deps, secrets.deps);

@@ -6,6 +6,7 @@ import type { ACLToken } from '../../src/model/acl/acl.ts';
 import type { Needs, WriteDeps } from '../../src/server/endpoints/deps.ts';
 import { guardedAll } from '../../src/server/endpoints/index.ts';
 import { effectEndpoints } from '../../src/server/endpoints/withdrawals.ts';
+import type { HostsDeps } from '../../src/server/withdrawals/silent-hosts.ts';
 import type { StoredAcls } from '../agent/acls.ts';
 import { intentionExpiryDuty } from '../leader/expiry.ts';
 import { holderReviewDuty } from '../leader/holder-review.ts';
@@ -18,7 +19,9 @@ import type { ServerRpcParts } from './rpc-parts.ts';
 export function withdrawalDuties(
   base: Foundation,
   { server }: ServerRpcParts,
-  endpoints: WriteDeps & Needs<'rpc' | 'lanMembers' | 'acls' | 'connect' | 'clockCheck'>,
+  endpoints: WriteDeps &
+    Needs<'rpc' | 'lanMembers' | 'acls' | 'connect' | 'clockCheck'> &
+    Pick<HostsDeps, 'status'>,
   { acls, others }: { readonly acls: StoredAcls | null; readonly others: () => readonly string[] },
 ): readonly ChildSpec[] {
   const isPrimary = () => base.role.isPrimary;

@@ -36,7 +36,8 @@ export const TIMERS: Readonly<Record<string, string>> = {
     src/server/endpoints/restore:1 src/server/endpoints/stale-waits:1 src/server/endpoints/status:1
     src/server/grpc/health-feed:1 src/server/grpc/remote-calls:2 src/server/grpc/subscribe:2 src/server/history/read:2
     src/server/shares/feed:1 src/server/shares/source:2 src/server/sites/log-tails:3 src/state/store/blocking-query:1
-    src/state/store/wake-turns:3 src/server/withdrawals/effect:1 src/server/calls/questions:2 src/federation/laptops/client:2`,
+    src/state/store/wake-turns:3 src/server/withdrawals/effect:1 src/server/withdrawals/silent-hosts:1
+    src/server/calls/questions:2 src/federation/laptops/client:2`,
   'An actor batches its work, limits an effect, or keeps the timers of a pool, whose members have no chart.': `
     actors/agent/alias-rights:1 actors/agent/auto-encrypt:1 actors/agent/buffered-writer:1
     actors/agent/central-settings:1 actors/agent/check:1 actors/agent/hand-over:3 actors/agent/leave:2

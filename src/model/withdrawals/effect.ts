@@ -6,7 +6,7 @@ import { record } from '../record.ts';
 export const WithdrawalEffect = record('WithdrawalEffect', {
   /** The open calls that built-in sidecars have ended since the command began. */
   EndedCalls: u64,
-  /** The datacenters and sites that have not confirmed the withdrawal. */
+  /** The datacenters, sites and hosts that have not confirmed the withdrawal. A host is `NODE in DATACENTER`. */
   Unheard: list(str),
 });
 export type WithdrawalEffect = TypeOf<typeof WithdrawalEffect>;
@@ -33,6 +33,10 @@ export const PlaceEffect = struct({
   Marks: list(str),
 });
 export type PlaceEffect = TypeOf<typeof PlaceEffect>;
+
+/** `Nodes` are in lower case. */
+export const HostsQuestion = struct({ Datacenter: str, Nodes: list(str), Token: str });
+export type HostsQuestion = TypeOf<typeof HostsQuestion>;
 
 export const EndedCalls = struct({ Datacenter: str, Service: str, Count: u64, Token: str });
 export type EndedCalls = TypeOf<typeof EndedCalls>;

@@ -2,16 +2,18 @@
 
 import { SECOND_MS } from '../../base/time.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
+import { NodeCalls } from '../../model/calls/records.ts';
 import { IndexedBars } from '../../model/withdrawals/bars.ts';
 import {
   Awaited,
   EffectQuestion,
   EndedCalls,
+  HostsQuestion,
   PlaceEffect,
   WithdrawalEffect,
 } from '../../model/withdrawals/effect.ts';
 import { LedgerExcerpt, LedgerExchange } from '../../model/withdrawals/withdrawal.ts';
-import { bool } from '../../wire/msgpack/schema.ts';
+import { bool, list } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { type Needs, NOTHING } from '../needs.ts';
@@ -63,6 +65,17 @@ export const WITHDRAWAL_EFFECT: RpcMethod<EffectQuestion, WithdrawalEffect> = {
   limitMs: 20 * SECOND_MS,
   needs: WITHDRAWS,
   routing: { to: 'primary', access: 'read' },
+};
+
+/** Asks the agents that wait at one server whether they run. The reply has only the named ones, and no records. */
+export const WITHDRAWAL_ASK_HOSTS: RpcMethod<HostsQuestion, readonly NodeCalls[]> = {
+  name: 'Withdrawal.AskHosts',
+  request: HostsQuestion,
+  reply: list(NodeCalls),
+  effect: ROUTINE_READ,
+  sinceProtocol: 2,
+  needs: WITHDRAWS,
+  routing: { to: 'here', access: 'read' },
 };
 
 /** The part of one place in `Withdrawal.Effect`. */

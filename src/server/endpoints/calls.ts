@@ -3,9 +3,9 @@
 import { MINUTE_MS, NS_PER_MS, SECOND_MS } from '../../base/time.ts';
 import type { StatusSources } from '../../federation/status/server-report.ts';
 import {
-  type CallList,
+  CallList,
   type CallListRequest,
-  type CallQuestion,
+  CallQuestion,
   isAskedService,
   keepLatest,
   LISTED_CALLS_MAX,
@@ -19,6 +19,7 @@ import {
   CALLS_LIST,
   maySeeCalls,
 } from '../../rpc/methods/calls.ts';
+import { WITHDRAWAL_ASK_HOSTS } from '../../rpc/methods/withdrawals.ts';
 import { servicesTable } from '../../state/store/tables.ts';
 import { within } from '../../world/within.ts';
 import { CallQuestions } from '../calls/questions.ts';
@@ -50,6 +51,16 @@ export function callEndpoints(
       return true;
     }),
     serve(CALLS_GATHER, async (request) => questions.ask(await narrowQuestion(deps, request))),
+    serve(WITHDRAWAL_ASK_HOSTS, async ({ Nodes }) => {
+      const named = new Set(Nodes);
+      // An agent answers this from its memory.
+      const answers = await questions.ask(
+        CallQuestion.of({ Services: [], OnlyOpen: true, Limit: 1 }),
+      );
+      return answers.flatMap((one) =>
+        named.has(one.Node.toLowerCase()) ? { ...one, List: CallList.zero() } : [],
+      );
+    }),
     serve(CALLS_LIST, async (request) => {
       const Question = await narrowQuestion(deps, request);
       const others = [...new Set(servers('lan').map(({ name }) => name))].filter(isOther);

@@ -2,7 +2,7 @@
  * Finds out what a withdrawal has done, for the command that has made it. The primary asks all datacenters
  * twice. Each first waits until it has the primary's rules and has reviewed its holders, and names the
  * certificates that it has withdrawn. Each then waits until it has those of all others, asks its sites
- * the same, and counts the calls that its sidecars have ended.
+ * the same, counts the calls that its sidecars have ended, and names its hosts that do not answer.
  */
 
 import { SECOND_MS } from '../../base/time.ts';
@@ -19,7 +19,6 @@ import {
   PlaceEffect,
   type WithdrawalEffect,
 } from '../../model/withdrawals/effect.ts';
-import type { RpcCaller } from '../../rpc/method.ts';
 import { WITHDRAWAL_AWAIT } from '../../rpc/methods/withdrawals.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
 import { trustBundles } from '../../state/store/read/peering.ts';
@@ -28,8 +27,10 @@ import { decode, encode } from '../../wire/msgpack/schema.ts';
 import { pause } from '../../world/pause.ts';
 import { sharedWait } from '../../world/shared-wait.ts';
 import { within } from '../../world/within.ts';
+import type { Needs } from '../endpoints/deps.ts';
 import { callSite } from '../sites/calls.ts';
 import { hasLosses, type ReviewDeps } from './review.ts';
+import { findSilentHosts, type HostsDeps } from './silent-hosts.ts';
 
 /** So many reports of sidecars are kept. */
 const REPORTS_MAX = 4_096;
@@ -51,10 +52,9 @@ const REPLICAS: readonly (readonly [CopyKind, string])[] = [
   ['tokens', tables.aclTokensTable.name],
 ];
 
-export interface EffectDeps extends Omit<ReviewDeps, 'rightsOf'> {
+export interface EffectDeps extends Omit<ReviewDeps, 'rightsOf'>, HostsDeps, Needs<'acls'> {
   /** Absent without ACLs. */
   readonly rightsOf: ReviewDeps['rightsOf'] | undefined;
-  readonly rpc: RpcCaller;
   readonly others: () => readonly string[];
   readonly copies: () => readonly CopyStatus[];
   readonly siteLinks: () => SiteLinksView;
@@ -112,7 +112,10 @@ export async function awaitWithdrawal(deps: EffectDeps, awaited: Awaited): Promi
   ]);
   const view = store.view();
   const hasSidecars = view.lookup(tables.servicesTable.by.kind, 'connect-proxy').length > 0;
-  if (awaited.Counts && (hasSidecars || awaited.Marks.length > 0)) await pause(clock, SIDECARS_MS);
+  const [silent] = await Promise.all([
+    awaited.Counts && hasHeard ? nameSilentHosts(deps, awaited.Token) : [],
+    awaited.Counts && (hasSidecars || awaited.Marks.length > 0) && pause(clock, SIDECARS_MS),
+  ]);
   const Marks = readLedger(view, 'certificates')
     .result.filter(({ Origin, AtMs }) => Origin === datacenter && AtMs >= Math.floor(began.wallMs))
     .map(({ Name }) => Name);
@@ -120,7 +123,20 @@ export async function awaitWithdrawal(deps: EffectDeps, awaited: Awaited): Promi
   // A site hands its marks to its hub, and cannot ask what has become of them.
   const hub = Marks.length > 0 ? hubIn(view)?.name : undefined;
   const offline = hub === undefined || deps.siteLinks().get(hub)?.isOnline ? [] : [hub];
-  return sumOf([{ EndedCalls, Marks, Unheard: hasHeard ? offline : [datacenter] }, ...ofSites]);
+  return sumOf([
+    { EndedCalls, Marks, Unheard: hasHeard ? [...offline, ...silent] : [datacenter] },
+    ...ofSites,
+  ]);
+}
+
+/** The datacenter stands for a host that the token may not see. */
+async function nameSilentHosts(deps: EffectDeps, token: string): Promise<readonly string[]> {
+  const { acls, datacenter } = deps;
+  const nodes = await findSilentHosts(deps, token);
+  const may = nodes.length > 0 ? await acls?.resolve(token) : undefined;
+  return nodes.map((node) =>
+    may?.allows('node:read', node) === false ? datacenter : `${node} in ${datacenter}`,
+  );
 }
 
 function hasAll(deps: EffectDeps, { Copies, Marks }: Awaited): boolean {
@@ -152,8 +168,9 @@ function askSites(deps: EffectDeps, awaited: Awaited): Promise<readonly PlaceEff
         if (answer.Body.length > SITE_ANSWER_BYTES_MAX) throw new Error('the answer is too long');
         // A site speaks only for itself, and of no more calls than a gateway carries for it.
         const { EndedCalls: claimed, Unheard } = decode(PlaceEffect, answer.Body);
+        const isOwn = (name: string): boolean => name === Site || name.endsWith(` in ${Site}`);
         const EndedCalls = Math.min(claimed, LINK_LIMITS.streams);
-        return { EndedCalls, Marks: [], Unheard: Unheard.includes(Site) ? [Site] : [] };
+        return { EndedCalls, Marks: [], Unheard: Unheard.some(isOwn) ? [Site] : [] };
       }),
     ),
   );
