@@ -71,9 +71,10 @@ async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
     return formatted(flags, PERMITS, [{ Datacenter, Node: node, Service: service, Policy }], text);
   };
   if (mode === 'remove') {
+    const describeLoss = await watchCallers(api, service, CHANGED);
     if (await api.read('DELETE /v1/operator/permits', { node, service })) {
       const text = `${node} may no longer use the name ${service}, and its token is deleted.`;
-      return { text: changed('', text), ...CHANGED };
+      return { text: changed('', text), effect: await describeLoss(), ...CHANGED };
     }
     const refusal = new CommandError(`${node} has no permit for ${service} in this datacenter.`);
     return { ...nothingToRemove(flags, refusal), text: formatted(flags, PERMITS, [], '') };

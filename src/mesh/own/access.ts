@@ -102,6 +102,14 @@ export async function fetchHostToken(host: Host, service: string, Token: string)
   return untilReplicated(host, await ask(), ask);
 }
 
+/** Whether the servers say that this host has no permit for `service`. `Token` is the agent's own token. */
+export function lacksPermit(host: Host, service: string, Token: string): Promise<boolean> {
+  return host.rpc.call(HOST_TOKEN, { Use: useOf(host, service), Token, AllowStale: true }).then(
+    () => false,
+    (error: unknown) => textOf(error).includes(NO_PERMIT),
+  );
+}
+
 /**
  * Waits until the local servers have a new token. If it were used earlier, a client agent would
  * remember for a while that it is unknown. Rejects if they still lack it, because the "ACL not found"

@@ -1,15 +1,16 @@
-/** Ends the intentions that an exposed service has owned, after its host has stopped exposing it. */
+/** Ends the intentions that an exposed service has owned, after its host has stopped exposing it or has lost its permit. */
 
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { disownCallers, entriesAt } from '../../federation/sites/peer-callers.ts';
+import type { HostUse } from '../../model/acl/host-access.ts';
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
 import { callerOf, callerText } from '../../model/intention/caller.ts';
 import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
 import { HOST_DISOWN } from '../../rpc/methods/permits.ts';
 import { within } from '../../world/within.ts';
-import { type Host, intentionsTo, type SidecarCaller, useOf } from './access.ts';
+import { type Host, intentionsTo, type SidecarCaller } from './access.ts';
 
 /** A datacenter that takes longer counts as one that may have an instance. */
 const LOOK_MS = 3 * SECOND_MS;
@@ -23,15 +24,15 @@ export interface EndedCallers {
 
 /**
  * The host's block gives up its callers, and those of `expose -allow` go with the last instance. Never
- * rejects, since the port is closed already. `sidecarToken` must still be valid.
+ * rejects, since the port is closed already. `sidecarToken` must still be valid. `Use` may name another host.
  */
 export async function endOwnedCallers(
   host: Host,
   caller: SidecarCaller,
-  service: string,
+  Use: HostUse,
   sidecarToken: string,
 ): Promise<EndedCallers> {
-  const { datacenter, node } = host.agent.own;
+  const { Datacenter: datacenter, Node: node, Service: service } = Use;
   try {
     const all = (await intentionsTo(host, sidecarToken, service)).filter(
       ({ DestinationName }) => DestinationName === service,
@@ -39,17 +40,19 @@ export async function endOwnedCallers(
     const findOwned = (owner: string) => all.filter((one) => listOwners(one).includes(owner));
     const ofCommands = findOwned(COMMAND_OWNER).map((one) => callerText(callerOf(one)));
     const why =
-      ofCommands.length > 0 ? await findOtherInstance(host, caller, service, sidecarToken) : '';
+      ofCommands.length > 0 ? await findOtherInstance(host, caller, Use, sidecarToken) : '';
     const Owners = [blockOwner(datacenter, node), ...(why === '' ? [COMMAND_OWNER] : [])].filter(
       (owner) => findOwned(owner).length > 0,
     );
     const Stay = why && `${why}: ${ofCommands.join(', ')}`;
     if (Owners.length === 0) return { Ended: [], Stay };
     const { token: Token, may } = caller;
+    if (caller.isAgent && !may?.allows('acl:write') && !may?.allows('intention:write', service))
+      return { Ended: [], Stay: 'this host may not change intentions' };
     const Ended = may?.allows('acl:write')
       ? await host.rpc.call(HOST_DISOWN, {
           Datacenter: '',
-          Use: useOf(host, service),
+          Use,
           Owners,
           Token,
         })
@@ -62,9 +65,9 @@ export async function endOwnedCallers(
 
 /** Why this may not have been the last instance; empty if it was. */
 async function findOtherInstance(
-  { rpc, clock, agent }: Host,
+  { rpc, clock }: Host,
   { token, may }: SidecarCaller,
-  ServiceName: string,
+  own: HostUse,
   Token: string,
 ): Promise<string> {
   // The token of a permit reads the whole catalog. Any other may be shown only a part.
@@ -75,10 +78,10 @@ async function findOtherInstance(
     CATALOG_LIST_DATACENTERS.request.zero(),
   );
   const look = async (Datacenter: string): Promise<string> => {
-    const request = ServiceSpecificRequest.of({ Datacenter, ServiceName, Token });
+    const request = ServiceSpecificRequest.of({ Datacenter, ServiceName: own.Service, Token });
     const { ServiceNodes } = await rpc.call(CATALOG_SERVICE_NODES, request);
     const other = [...(ServiceNodes ?? [])].find(
-      ({ Node }) => Datacenter !== agent.own.datacenter || Node !== agent.own.node,
+      ({ Node }) => Datacenter !== own.Datacenter || Node !== own.Node,
     );
     return other === undefined ? '' : `${other.Node} has another instance`;
   };

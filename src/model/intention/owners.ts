@@ -14,7 +14,7 @@ const PREFIX = 'Allowed by ';
 const BLOCK = 'the block of ';
 const SEPARATOR = ', ';
 
-/** All commands together are one owner, since `-allow` on one host is meant for all instances. */
+/** All runs of `expose` and `permit` are one owner, since `-allow` on one host is meant for all instances. */
 export const COMMAND_OWNER = 'expose -allow';
 
 /** The `expose` block in the configuration of one host. */

@@ -40,6 +40,7 @@ import {
 } from '../../model/acl/host-access.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
 import { parseCaller } from '../../model/intention/caller.ts';
+import { COMMAND_OWNER } from '../../model/intention/owners.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import {
   HOST_DISOWN,
@@ -92,7 +93,9 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
     return made;
   };
   return [
-    serveWrite(deps, HOST_PERMIT, (deps, request) => grant(deps, request, {})),
+    serveWrite(deps, HOST_PERMIT, (deps, request) =>
+      grant(deps, request, { owner: COMMAND_OWNER }),
+    ),
     serveWrite(deps, HOST_EXPOSE, (deps, request) =>
       grant(deps, request, allowingOf(request.Use, request), request.DeviceOrigin),
     ),

@@ -1,10 +1,13 @@
 /** `/v1/agent/expose`, `/v1/agent/reach`: the sidecars that the agent runs itself. */
 
+import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
+import { textOf } from '../../../base/errors/text.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
   findCallToken,
   holdsWithin,
   intentionsTo,
+  lacksPermit,
   type SidecarCaller,
   sidecarAccess,
   useOf,
@@ -377,9 +380,17 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   if (found.Kind === 'expose' && found.Instance === '')
     await context.local.deregisterService(found.Service);
   await context.local.deregisterService(found.ID);
+  const host = onBehalfOf(http, context);
+  // A permit that was removed has taken the sidecar's token with it.
+  const isGone = await isUnknownToken(context, found.token);
   const callers =
     found.Kind === 'expose' &&
-    (await endOwnedCallers(onBehalfOf(http, context), caller, found.Service, found.token));
+    (await endOwnedCallers(
+      host,
+      caller,
+      useOf(host, found.Service),
+      isGone ? caller.token : found.token,
+    ));
   const said = (Permit: string) => {
     note(found, 'removed');
     return jsonAnswer(
@@ -388,8 +399,18 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   };
   const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
   if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
-  if (!caller.may.allows('acl:write')) return said('kept');
-  return said(await revokePermit(http, context, found.As));
+  if (caller.may.allows('acl:write')) return said(await revokePermit(http, context, found.As));
+  const agentToken = context.acls?.tokens.secret('agent') ?? '';
+  return said(isGone && (await lacksPermit(host, found.As, agentToken)) ? '' : 'kept');
+}
+
+async function isUnknownToken({ acls }: HttpContext, secret: string): Promise<boolean> {
+  try {
+    await acls?.resolve(secret);
+    return false;
+  } catch (error) {
+    return textOf(error).includes(ACL_NOT_FOUND);
+  }
 }
 
 function revokePermit(http: HttpRequest, context: HttpContext, name: string) {

@@ -1,6 +1,7 @@
 /** `/v1/operator/permits`: which host may use the name of which service. */
 
 import { textOf } from '../../../base/errors/text.ts';
+import { endOwnedCallers } from '../../../mesh/own/last-instance.ts';
 import {
   callersViolation,
   type HostUse,
@@ -18,6 +19,7 @@ import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.
 import { routesOf } from '../operation.ts';
 import { datacenterOf, tokenOf } from '../options.ts';
 import { DC, text } from '../parameters.ts';
+import { onBehalfOf } from './own-sidecar-notes.ts';
 
 const WHICH = { ...DC, node: text('The host.'), service: text('The name that it may use.') };
 
@@ -52,6 +54,13 @@ export const HOST_PERMIT_ROUTES = routesOf({
       const Token = tokenOf(http, context.agent);
       const request = PermitRequest.of({ Use: useIn(http, context), Token });
       const existed = await context.rpc.call(HOST_REVOKE, request, http.signal).catch(withStatus);
+      if (existed) {
+        const caller = {
+          token: Token,
+          ...(context.acls && { may: await context.acls.resolve(Token) }),
+        };
+        await endOwnedCallers(onBehalfOf(http, context), caller, request.Use, Token);
+      }
       return jsonAnswer(bool.text(existed));
     },
   },
