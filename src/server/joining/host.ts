@@ -19,7 +19,7 @@ import { storedAuthority } from './records.ts';
 
 export interface JoinDeps
   extends TokenDeps,
-    Needs<'replication' | 'rpc' | 'log' | 'datacenters' | 'lanMembers'> {
+    Needs<'replication' | 'rpc' | 'log' | 'datacenters' | 'lanMembers' | 'endShare'> {
   /** Absent on servers that were set up by hand, or by `start` without `-wan-address`. */
   readonly inviting?: InvitingSetup | undefined;
 }

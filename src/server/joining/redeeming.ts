@@ -23,7 +23,7 @@ import { serverAddresses } from '../../federation/joining/server-addresses.ts';
 import { digestOf } from '../../federation/members/digest.ts';
 import { passesFor } from '../../federation/members/passes.ts';
 import { expulsionsIn, writeMember } from '../../federation/members/records.ts';
-import { END_OF_TIME_MS, recordWithdrawals } from '../../federation/withdrawals/ledger.ts';
+import { END_OF_TIME_MS } from '../../federation/withdrawals/ledger.ts';
 import { ACLPolicyBatchDeleteRequest, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.ts';
 import { hostUseOf } from '../../model/acl/host-access.ts';
 import { purposeOf } from '../../model/acl/token-purpose.ts';
@@ -38,11 +38,13 @@ import { nodeByName } from '../../state/store/index.ts';
 import { policies } from '../../state/store/read/acl.ts';
 import { PkiError } from '../../wire/tls/pki/pki-error.ts';
 import { readRequest } from '../../wire/tls/pki/request.ts';
+import { endBlockGrants } from '../members/blocks.ts';
 import { isMadeFor } from '../members/clearing.ts';
 import { endFormerHolder } from '../members/replacing.ts';
 import type { ChangesCharter } from '../primary/changes.ts';
 import type { ChangesSecrets } from '../secrets/changes.ts';
 import { hasJoined, keepMovedSites } from '../sites/membership.ts';
+import { learnWithdrawals } from '../withdrawals/grants/enforcing.ts';
 import { makeEntries } from '../withdrawals/grants/recording.ts';
 import { storesOwnRows } from '../withdrawals/support.ts';
 import { allTokens, writeDatacenterAccess, writeNodeToken } from './access-writes.ts';
@@ -155,7 +157,7 @@ async function bind(host: Host, record: InvitationRecord, used: User, proven: Pr
   if (kind !== 'site') await deleteFormerTokens(deps, record);
   if (kind === 'datacenter') {
     await deleteFormerPermits(deps, name);
-    await endFormerCertificates(deps, name, proven.authorityPem);
+    await recordSuccession(deps, name, proven.authorityPem);
   }
   await storeInvitation(deps.raftApply, { ...record, used });
   deps.log.info('invitation used', { id, kind, name, node: used.node });
@@ -207,26 +209,31 @@ async function deleteFormerTokens(deps: JoinDeps, { kind, name }: InvitationReco
 
 /**
  * Deletes the permits of an earlier datacenter with this name. Hosts of the new one could otherwise
- * fetch tokens with them.
+ * fetch tokens with them. What the blocks of its hosts have allowed ends too.
  */
 async function deleteFormerPermits(deps: JoinDeps, datacenter: string) {
-  const PolicyIDs = policies(deps.store.view())
-    .result.filter(({ Description }) => hostUseOf(Description)?.Datacenter === datacenter)
-    .map(({ ID }) => ID);
+  const permits = policies(deps.store.view()).result.flatMap(({ ID, Description }) => {
+    const use = hostUseOf(Description);
+    return use?.Datacenter === datacenter ? { ID, Node: use.Node } : [];
+  });
+  for (const Node of new Set(permits.map((one) => one.Node)))
+    await endBlockGrants(deps, { Datacenter: datacenter, Node });
+  const PolicyIDs = permits.map(({ ID }) => ID);
   if (PolicyIDs.length === 0) return;
   await deps.raftApply(COMMAND_TYPES.ACLPolicyDelete, ACLPolicyBatchDeleteRequest, { PolicyIDs });
 }
 
 /**
  * Sidecars refuse a removed datacenter by its name, which is about to be valid again. The removed one
- * may still run, and can sign for as long as its intermediate certificate lasts.
+ * may still run, and can sign for as long as its intermediate certificate lasts. The same entry ends the
+ * shares for that name, in each datacenter.
  */
-async function endFormerCertificates(deps: JoinDeps, Name: string, successorPem: string) {
+async function recordSuccession(deps: JoinDeps, Name: string, successorPem: string) {
   const view = deps.store.view();
   if (!charterIn(view).Removed.includes(Name) || !storesOwnRows(deps)) return;
   const removal = { Kind: 'datacenter', Name, is: 'withdrawn', UntilMs: END_OF_TIME_MS } as const;
   const entries = makeEntries(deps, [{ ...removal, Detail: pinOf(successorPem) }]);
-  await recordWithdrawals(deps.raftApply, view, entries);
+  await learnWithdrawals({ ...deps, isPrimary: () => true }, entries);
 }
 
 /**

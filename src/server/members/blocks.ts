@@ -26,7 +26,10 @@ export function listBlockGrants(reader: StoreReader, { Datacenter, Node }: Place
 }
 
 /** On the primary. */
-export async function endBlockGrants({ store, raftApply }: MembersDeps, place: Place) {
+export async function endBlockGrants(
+  { store, raftApply }: Pick<MembersDeps, 'store' | 'raftApply'>,
+  place: Place,
+) {
   const apply = async (Op: string, Entry: ConfigEntryRow): Promise<boolean> => {
     const command = { ...ConfigEntryRequest.zero(), Kind: Entry.Kind, Op, Entry };
     return (await raftApply(COMMAND_TYPES.ConfigEntry, ConfigEntryRequest, command)) === true;

@@ -15,6 +15,7 @@ import { policies, roles } from '../../state/store/read/acl.ts';
 import { preparedQueries } from '../../state/store/read/prepared-query.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
+import { readableShares } from '../shares/records.ts';
 import { movedSitesWarnings } from '../sites/plans.ts';
 import { stepsAfterRemoval } from './consul-steps.ts';
 import type { PlanDeps, Proposal } from './promotion-plan.ts';
@@ -72,6 +73,7 @@ export async function planRemoval(
     Warnings: [
       ...(deps.isReachable(name) ? [`${name} is running. It goes on alone, with its data.`] : []),
       ...mentions(view, name, made),
+      ...describeShares(view, name),
       ...Warnings,
       ...ofBackups,
       ...movedSitesWarnings(view, name, role.datacenter),
@@ -82,6 +84,17 @@ export async function planRemoval(
     Invitations,
     ConsulSteps: stepsAfterRemoval(deps, name),
   };
+}
+
+/** They stay for `federation admit`. Those of other datacenters are not known here, and end likewise. */
+function describeShares(view: StoreReader, name: string): readonly string[] {
+  const prefixes = (readableShares(view) ?? []).flatMap(({ prefix, to }) =>
+    to.includes(name) ? prefix : [],
+  );
+  if (prefixes.length === 0) return [];
+  return [
+    `The shares for ${name} end when a new invitation for that name is used: ${listed(prefixes.slice(0, NAMED_MAX))}.`,
+  ];
 }
 
 /** The global tokens that only the datacenter `name` uses, which the removal may delete. */

@@ -324,8 +324,12 @@ class Search {
   #staysRule(kind: 'export' | 'share') {
     const named = this.#named(kind, this.#state.datacenter);
     const ended = new Map(named.map(([entry, parts]) => [JSON.stringify(parts), entry]));
+    const replaced = kind === 'share' ? this.#ofKind('datacenter') : [];
     return (name: string, place: string): boolean => {
-      const entry = this.#findRemoval(place) ?? ended.get(JSON.stringify([name, place]));
+      const entry =
+        this.#findRemoval(place) ??
+        replaced.find(({ Name }) => Name === place) ??
+        ended.get(JSON.stringify([name, place]));
       if (entry === undefined) return true;
       if (kind === 'export' || !this.#state.omitsShares)
         this.#withhold(entry, `the ${kind} of ${name} to ${place}`, `${name}@${place}`);
