@@ -26,6 +26,7 @@ export const CONFLICTS = {
   site: 'the federation has an untrusted site named',
   former: 'the federation has removed a datacenter named',
   peering: 'there is a peering named',
+  formerPeer: 'there was a peering named',
   sitesFull: 'sites have joined',
   full: 'invitations are open',
 } as const;

@@ -26,6 +26,7 @@ import type {
 } from '../../model/federation/invitation.ts';
 import { isForNode } from '../../model/federation/invitation.ts';
 import { RpcError } from '../../rpc/method.ts';
+import { claimNameForSite } from '../peering/former-peers.ts';
 import type { JoinDeps } from './host.ts';
 import { type Host, obstacle, primaryGateways } from './host.ts';
 import { hashOf, judged, makerOf } from './maker.ts';
@@ -68,6 +69,7 @@ export async function invite(
     );
   }
   const { maker, untilMs } = await makerOf(deps, request);
+  if (kind === 'site') await claimNameForSite(deps, name);
   await makeRoom(deps, kind, name);
   const hex = (bytes: number): string => Buffer.from(deps.random.bytes(bytes)).toString('hex');
   const [id, secret] = [hex(INVITATION_ID_BYTES), hex(INVITATION_SECRET_BYTES)];

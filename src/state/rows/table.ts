@@ -383,7 +383,7 @@ export const ROWS = {
   }),
 
   // Cluster peers
-  /** The names of deleted peers whose exports have stayed. */
+  /** The names of deleted peers whose exports or intentions have stayed. */
   formerPeers: rows('former-peer-', TEXT, {
     isSecret: false,
     triggersBackup: false,
