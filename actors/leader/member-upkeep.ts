@@ -21,9 +21,11 @@ import {
 } from '../../src/federation/members/records.ts';
 import type { Expulsion } from '../../src/model/federation/membership.ts';
 import { storedAuthority } from '../../src/server/joining/records.ts';
+import { endLostBlocks, listLostBlocks } from '../../src/server/members/blocks.ts';
 import { clearFormerHosts, formerHosts, hasRemains } from '../../src/server/members/clearing.ts';
 import type { MembersCaller } from '../../src/server/members/deps.ts';
 import { exchangeWith, takeExpulsions } from '../../src/server/members/spreading.ts';
+import { limitedWarnings } from '../../src/world/log/repeats.ts';
 import { child } from '../assembly/child.ts';
 import { createRecordExchangeActor } from './record-exchange.ts';
 
@@ -37,6 +39,7 @@ export interface MemberUpkeepDeps extends MembersCaller {
 }
 
 export function memberUpkeepDuty(deps: MemberUpkeepDeps): ChildSpec {
+  const warn = limitedWarnings(deps.log, deps.clock);
   const logic = memberUpkeepMachine.provide({
     actors: {
       inspect: fromPromise(async () => (isFounded(deps) ? findingsOf(deps) : NO_FINDINGS)),
@@ -44,11 +47,14 @@ export function memberUpkeepDuty(deps: MemberUpkeepDeps): ChildSpec {
         await takeExpulsions(deps, deps.kept());
       }),
       clearRemains: fromPromise(() => deps.changeMembers('clear-expelled', {})),
-      clearFormerHosts: fromPromise(() => clearFormerHosts(deps).then(deps.announceLeader)),
+      clearFormerHosts: fromPromise(async () => {
+        if (formerHosts(deps).length > 0) await clearFormerHosts(deps).then(deps.announceLeader);
+        // This needs the primary, so it is the last of all repairs.
+        await endLostBlocks(deps);
+      }),
     },
     actions: {
-      announceFailure: (_, { error }) =>
-        deps.log.warn('cannot clear expelled nodes yet', { error }),
+      announceFailure: (_, { error }) => warn('cannot clear expelled nodes yet', '', { error }),
     },
   });
   return child('member-upkeep', logic);
@@ -81,6 +87,6 @@ function findingsOf(deps: MemberUpkeepDeps): Findings {
   return {
     lacksExpulsions: newExpulsions(expulsionsIn(deps.store.view()), deps.kept()).length > 0,
     hasRemains: hasRemains(deps),
-    hasFormerHosts: formerHosts(deps).length > 0,
+    hasFormerHosts: formerHosts(deps).length + listLostBlocks(deps).length > 0,
   };
 }

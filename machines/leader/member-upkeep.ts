@@ -98,7 +98,8 @@ export const memberUpkeepMachine = s.createMachine({
       },
     },
     clearingFormerHosts: {
-      description: 'Catalog entries that block the name of a running member are removed.',
+      description:
+        'Catalog entries that block the name of a running member are removed, and the blocks of lost servers end.',
       invoke: { src: 'clearFormerHosts', onDone: 'waiting', onError },
     },
     waiting: {

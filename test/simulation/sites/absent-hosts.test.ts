@@ -37,10 +37,12 @@ async function replace(
   datacenter: string,
   lost: InvitedHost,
   spare: InvitedHost,
+  afterBackup = async () => {},
 ) {
   const client = lost.client(await scene.tokenOf(lost), { readsChunks: true });
   const saving = client.expectOk({ method: 'GET', path: '/v1/snapshot' });
   const found = plainBackup(once((await scene.simulation.settle(saving)).body));
+  await afterBackup();
   lost.crash();
   const { host, address, name: node } = spare;
   const dialsOut = datacenter === 'clinic';
@@ -151,6 +153,25 @@ test.each(['hub', 'west'])(
     await awaitCallers(scene, datacenter === 'hub' ? spare : hub, ['till']);
   },
 );
+
+test('a block that a lost secondary has got after its backup ends with it', LONG, async () => {
+  const { scene, hub } = await FleetScene.start(3, []);
+  const west = await scene.add(scene.host('west-1', 'gateway'), 'name=west');
+  await scene.simulation.settle(west.files.write('managementToken', scene.token));
+  await scene.simulation.run(10 * SECOND_MS);
+  const spare = declarePorts(scene.host('spare', 'gateway'), block('till'));
+  await replace(scene, 'west', west, spare, async () => {
+    west.crash();
+    await declarePorts(west, block('leaver', 'till')).start();
+    await awaitCallers(scene, hub, ['leaver', 'till']);
+    // Otherwise the restore takes the present permits from the primary.
+    scene.simulation.network.partition(hub.host.name, spare.host.name);
+  });
+  scene.simulation.network.heal();
+  await spare.start();
+  await awaitCallers(scene, hub, ['till']);
+  expect((await scene.run(hub, 'permit -datacenter=west')).text).not.toContain('west-1');
+});
 
 test('a withdrawal does not call a right unused while its records are off', LONG, async () => {
   const { scene, hub } = await FleetScene.start(4, []);
