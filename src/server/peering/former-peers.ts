@@ -13,10 +13,13 @@ import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checke
 import { isConsumer } from '../../state/store/read/exports.ts';
 import { nameKey } from '../../state/store/table.ts';
 import type { StoreReader } from '../../state/store/view.ts';
-import { type GrantsDeps, listGrants } from '../withdrawals/grants/removed-sites.ts';
+import type { WriteDeps } from '../endpoints/deps.ts';
+import { type ListingDeps, listGrants } from '../withdrawals/grants/removed-sites.ts';
+
+type Deps = ListingDeps & Pick<WriteDeps, 'raftApply'>;
 
 /** Must precede the deletion. It also drops the notes of names that have no grant any more. */
-export async function noteFormerPeer(deps: GrantsDeps, name: string): Promise<void> {
+export async function noteFormerPeer(deps: Deps, name: string): Promise<void> {
   const { store, raftApply } = deps;
   const hasGrants = (one: string) =>
     isConsumer(store.view(), one) || listGrants(deps, one).length > 0;
@@ -28,7 +31,7 @@ export async function noteFormerPeer(deps: GrantsDeps, name: string): Promise<vo
 }
 
 /** Must precede the invitation of a site. Throws if a deleted peer of that name has left grants. */
-export async function claimNameForSite(deps: GrantsDeps, site: string): Promise<void> {
+export async function claimNameForSite(deps: Deps, site: string): Promise<void> {
   const note = ROWS.formerPeers.at(site);
   if (checkedRecordIn(deps.store.view(), note) === null) return;
   const grants = listGrants(deps, site);

@@ -17,12 +17,14 @@ export interface GrantsDeps extends Omit<Enforcer, 'isPrimary'> {
   readonly clock: Clock;
 }
 
-function makeRemoval(deps: GrantsDeps, site: string): readonly Withdrawal[] {
+export type ListingDeps = Pick<GrantsDeps, 'store' | 'clock' | 'datacenter'>;
+
+function makeRemoval(deps: ListingDeps, site: string): readonly Withdrawal[] {
   return makeEntries(deps, [{ Kind: 'site', Name: siteName(site), is: 'withdrawn' }]);
 }
 
 /** On the primary: what `endGrants` would end there, as the operator reads it. */
-export function listGrants(deps: GrantsDeps, site: string): readonly string[] {
+export function listGrants(deps: ListingDeps, site: string): readonly string[] {
   const state = { reader: deps.store.view(), datacenter: deps.datacenter, hasGlobals: true };
   return findCorrections(state, makeRemoval(deps, site)).withheld.map(({ title }) => title);
 }
