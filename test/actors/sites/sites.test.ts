@@ -12,6 +12,8 @@ import type { SiteLinkOffer } from '../../../src/federation/sites/handshake.ts';
 import { hubIn } from '../../../src/federation/sites/records.ts';
 import { REACH_AS, REACH_META, REACH_PEER_META } from '../../../src/model/catalog/own-sidecar.ts';
 import { SiteRequest } from '../../../src/model/federation/site.ts';
+import { TrustBundle } from '../../../src/model/peering/peering.ts';
+import { writeBundle } from '../../../src/server/peering/writes.ts';
 import { callSite } from '../../../src/server/sites/calls.ts';
 import { HubEnd } from '../../../src/server/sites/hub-end.ts';
 import { TunnelSession } from '../../../src/wire/tunnel/session.ts';
@@ -179,6 +181,8 @@ describe('a link', () => {
 
   test('carries one at once when the site wants another, or the hub has news', async () => {
     const { hub, shop, clock, reportsAtMs } = await linked();
+    // No peering runs here, and a hub waits for the roots of a site that wants partners.
+    await writeBundle(hub, TrustBundle.of({ PeerName: 'shop', TrustDomain: 'shop.consul' }));
     await shop.exports({ web: 'plant' }).clock.advance(3000);
     hub.ends.get('shop')?.link?.open('news');
     await clock.advance(3000);
