@@ -22,6 +22,12 @@ const SERVICES = ['db', 'mail'];
 const CALLS = SERVICES.flatMap((service) => ['till', 'scale'].map((as) => ({ as, service }))).map(
   (call, index) => ({ ...call, port: 15_000 + index, probe: 16_000 + index }),
 );
+/** Allowed by hand. Only a suspension stops it. */
+const OWN_CALL = { as: 'till', service: 'own', probe: 15_999 };
+
+function nameOwnCall(site: string): string {
+  return `${OWN_CALL.as}@${site} ${OWN_CALL.service}`;
+}
 
 /** A file, and what it means, worked out without the product. */
 function drawFile(random: SeededRandom) {
@@ -56,11 +62,14 @@ function drawFile(random: SeededRandom) {
     sites,
     ports: ports.map(({ port }) => port),
     replicas: keys.length > 0 ? active : [],
-    allowed: grants.flatMap(({ as, service, places }) =>
-      active
-        .filter((site) => places.includes(site) || places[0] === 'shop-*')
-        .map((site) => `${as}@${site} ${service}`),
-    ),
+    allowed: [
+      ...grants.flatMap(({ as, service, places }) =>
+        active
+          .filter((site) => places.includes(site) || places[0] === 'shop-*')
+          .map((site) => `${as}@${site} ${service}`),
+      ),
+      ...SITES.filter((site) => !suspended.includes(site)).map(nameOwnCall),
+    ],
   };
 }
 
@@ -80,10 +89,7 @@ test.each(seeds([1], [2, 3, 4, 5]))('seed %i', { timeout: 600_000 }, async (seed
   for (const name of SITES) {
     const shop = await fleet.openShop(name);
     shops.set(name, shop);
-    for (const { as, service, probe } of [
-      ...CALLS,
-      { as: 'till', service: 'own', probe: 15_999 },
-    ]) {
+    for (const { as, service, probe } of [...CALLS, OWN_CALL]) {
       await scene.own(shop, 'PUT', `/v1/agent/reach/${probe}`, {
         As: as,
         Service: service,
@@ -96,16 +102,16 @@ test.each(seeds([1], [2, 3, 4, 5]))('seed %i', { timeout: 600_000 }, async (seed
   const tryCalls = async () => {
     const working: string[] = [];
     for (const [site, shop] of shops) {
-      await scene.reaches(shop, 15_999, hub);
-      await scene.simulation.run(3 * SECOND_MS);
-      for (const { as, service, probe } of CALLS) {
+      await scene.untilOnline(site);
+      await scene.simulation.run(10 * SECOND_MS);
+      for (const { as, service, probe } of [...CALLS, OWN_CALL]) {
         if (await scene.call(shop, probe)) working.push(`${as}@${site} ${service}`);
       }
     }
     return working.sort();
   };
 
-  let working: readonly string[] = [];
+  let working: readonly string[] = SITES.map(nameOwnCall);
   for (let round = 0; round < ROUNDS; round += 1) {
     for (let runs = 0; runs < 2 && random.chance(0.5); runs += 1) {
       const abandoned = drawFile(random);
