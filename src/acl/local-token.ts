@@ -14,8 +14,8 @@ interface Asking {
  * Prepares requests for other datacenters: a caller with a local token is anonymous there. `elsewhere`
  * returns the token that stands for a diagnosis token there, and `undefined` for any other secret.
  *
- * The result throws a refusal for the local session of a person. That may have come from the internet,
- * and the rights of the anonymous token are meant for those who reach an agent.
+ * The returned function refuses a person's local session. A laptop calls from the internet, and must not
+ * get the anonymous token's rights, which are meant for callers inside the network.
  */
 export function tokenStripper(
   store: StoreSource,

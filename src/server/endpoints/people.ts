@@ -57,7 +57,7 @@ const CONSISTENT = { AllowStale: false, RequireConsistent: true };
 /** There, an Envoy admits every certificate that none of its rules names. */
 const OPEN_BY_DEFAULT =
   'people get no certificate while calls are allowed by default: set default_intention_policy = "deny"';
-/** The laptop would keep a certificate with wrong dates for minutes, or be told that its line has ended. */
+/** With a wrong clock, a certificate would get wrong dates, and a valid invitation would seem expired. */
 const WRONG_CLOCK = "the leader's clock differs from those of most servers: try again";
 
 export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {

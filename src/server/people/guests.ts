@@ -1,8 +1,8 @@
 /**
  * Invites guests, and exchanges an invitation for a session. The servers store only the digest of its secret.
  *
- * An invitation works only while the token that has made it may invite, or an operator could keep one for the
- * day after leaving. A guest who has logged in stays.
+ * An invitation works only while the token that has made it may invite. Otherwise an operator could use one
+ * after leaving the company. The session of a guest does not end with that token.
  *
  * Intentions know a guest by name, so a name has one holder at a time. An invitation that has put intentions
  * into sites is kept for as long as those last, and tells the next invitation of that name where they are.
@@ -110,7 +110,7 @@ export async function inviteGuest(
   return { Secret, EndsAt: goTimeFromUnixMs(untilMs), FormerSites };
 }
 
-/** Those that have reported an intention for this name with their exports, whoever has written it. */
+/** The sites whose exports say that an intention there allows this guest. */
 function listAllowingSites(
   { store, clock, datacenter }: WriteDeps,
   name: string,

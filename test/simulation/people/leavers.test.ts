@@ -1,4 +1,4 @@
-/** Goal: no line and no login stays with somebody who has left, also after a revert or a promotion. */
+/** Goal: a person who has left keeps no invitation and no login, also after a revert or a promotion. */
 
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
