@@ -109,6 +109,7 @@ import { recordOwnerMachine } from './server/record-owner.ts';
 import { restoreMachine } from './server/restore.ts';
 import { serverCertificateMachine } from './server/server-certificate.ts';
 import { storeQuotaMachine } from './server/store-quota.ts';
+import { stuckStoreMachine } from './server/stuck-store.ts';
 import { siteLinkMachine } from './sites/site-link.ts';
 import { siteReportsMachine } from './sites/site-reports.ts';
 import { sitesMachine } from './sites/sites.ts';
@@ -196,6 +197,7 @@ export const ALL_MACHINES: readonly AnyStateMachine[] = [
   sitesMachine,
   siteLinkMachine,
   siteReportsMachine,
+  stuckStoreMachine,
   addressMovesMachine,
   retryJoinMachine,
   floodJoinerMachine,

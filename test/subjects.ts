@@ -144,7 +144,7 @@ const TABLE = {
       federation/laptops/ mesh/laptop/ laptop/ cli/laptop/ simulation/laptops/ api/http/people-port/
       federation/gateway/people interop/mesh/laptop
       interop/consul/acl- interop/clients/acl- interop/mesh/many-withdrawn interop/mesh/held-calls`,
-    names: `acl guest-access laptops people-line holder-review initial-acls ledger-exchange login-recheck oidc expiry people tokens-by-hand`,
+    names: `acl guest-access laptops people-line holder-review initial-acls ledger-exchange login-recheck oidc expiry people stuck-store tokens-by-hand`,
     also: `simulation/rotation/lifetimes simulation/everything/rights.test.ts`,
     sample: 'simulation/access/acl-tokens',
   },
@@ -197,6 +197,7 @@ const TABLE = {
       peering server/peering/ model/peering/ simulation/federation/peering interop/running/peering
       interop/consul/imports`,
     names: `peering hostile-peer`,
+    also: `simulation/withdrawals/behind.test.ts`,
     sample: 'simulation/federation/peering',
   },
   federation: {

@@ -67,9 +67,9 @@ export interface Foundation {
   readonly fsm: Fsm | undefined;
   /**
    * On servers: the store as decisions on rights read it. `ofGroup` adds the withdrawals that only other
-   * servers of this datacenter have stored, and `all` those of the primary too.
+   * servers of this datacenter have stored, `ofPeers` those of peers and of a hub, and `all` those of the primary too.
    */
-  readonly rights?: Readonly<Record<'ofGroup' | 'all', AmendedStore>> | undefined;
+  readonly rights?: Readonly<Record<'ofGroup' | 'ofPeers' | 'all', AmendedStore>> | undefined;
   /** Each is absent if it is turned off. Client agents have no history. */
   readonly history?: ServerHistory | undefined;
   readonly audit?: AuditStream | undefined;

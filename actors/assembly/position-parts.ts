@@ -9,6 +9,7 @@ import { OWN_GROUP, PRIMARY } from '../../src/server/withdrawals/catch-up.ts';
 import type { StoredAcls } from '../agent/acls.ts';
 import { createPositionAnnouncerActor } from '../server/position-announcer.ts';
 import { createPositionWatchActor } from '../server/position-watch.ts';
+import { createStuckStoreActor } from '../server/stuck-store.ts';
 import { child } from './child.ts';
 import type { ConsensusParts } from './consensus-parts.ts';
 import { type Foundation, replicationToken } from './foundation.ts';
@@ -46,8 +47,13 @@ export function positionSpecs(
   };
   const ofGroup = createPositionWatchActor({ ...deps, rights: rights.ofGroup }, OWN_GROUP);
   const ofPrimary = createPositionWatchActor({ ...deps, rights: rights.all }, PRIMARY);
+  const ofPeers = createStuckStoreActor({
+    ...{ ...deps, datacenter: plan.datacenter, log: base.log.child('stuck-store') },
+    ...{ rights: rights.ofPeers, peerings: () => views.peerings, rpc: rpc.router.forwarder },
+  });
   return [
     child('position-watch.group', ofGroup),
+    child('stuck-store', ofPeers),
     lanAnnouncerSpec(base, raft),
     ...(plan.ports.serfWan === null
       ? []

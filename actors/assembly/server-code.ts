@@ -30,5 +30,6 @@ export function serverState({
   const history = openServerHistory(plan, world, log, store);
   const fsm = new Fsm({ log: log.child('fsm'), store, requireFit, observer: history?.capture });
   const ofGroup = new AmendedStore(store);
-  return { fsm, history, rights: { ofGroup, all: new AmendedStore(ofGroup) } };
+  const ofPeers = new AmendedStore(ofGroup);
+  return { fsm, history, rights: { ofGroup, ofPeers, all: new AmendedStore(ofPeers) } };
 }

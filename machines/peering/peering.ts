@@ -98,6 +98,7 @@ const NO_FACTS: StreamActivity = {
   lastHeartbeatMs: null,
   lastReceiveMs: null,
   lastSendMs: null,
+  heardMarks: '',
   problem: null,
 };
 

@@ -40,12 +40,16 @@ export function areMarksOfPeer(text: string): boolean {
 
 const OF_PEERS = new Memo<TrustBundle, readonly string[]>();
 
+export function splitMarks(text: string): readonly string[] {
+  return Array.from({ length: text.length / MARK_DIGITS }, (_, at) =>
+    text.slice(at * MARK_DIGITS, (at + 1) * MARK_DIGITS),
+  );
+}
+
 function listPeerMarks(bundle: TrustBundle): readonly string[] {
   const { TrustDomain, WithdrawnMarks: text } = bundle;
   return OF_PEERS.from(bundle, '', () =>
-    Array.from({ length: text.length / MARK_DIGITS }, (_, at) =>
-      peerMark(TrustDomain, text.slice(at * MARK_DIGITS, (at + 1) * MARK_DIGITS)),
-    ),
+    splitMarks(text).map((mark) => peerMark(TrustDomain, mark)),
   );
 }
 

@@ -10,7 +10,7 @@
  * | --- | --- | --- |
  * | 0 | | Nothing: the peer is Consul. |
  * | 1 | 1.1.0 | All that mobius had then. It sends no number, and must be told its abilities by name. |
- * | 2 | after 1.1.0 | The number itself. A site sends its details with its first report. `expose` owns its intentions. Servers keep a ledger of withdrawals, announce their position in the tag `withdrawn`, and answer `Withdrawal.Compare`, `Callers.…`, `Calls.…`, `Internal.Callable`, `Operator.RoundTrips`, `Site.Want` and `Site.Relay`. A site reports its offers, has other datacenters as partners, and is told the trust domains of other sites. Servers send replies in the `Form` that a client agent asks for. |
+ * | 2 | after 1.1.0 | The number itself. A site sends its details with its first report. `expose` owns its intentions. Servers keep a ledger of withdrawals, announce their position in the tag `withdrawn`, and answer `Withdrawal.Compare`, `Withdrawal.Devices`, `Callers.…`, `Calls.…`, `Internal.Callable`, `Operator.RoundTrips`, `Site.Want` and `Site.Relay`. A site reports its offers, has other datacenters as partners, and is told the trust domains of other sites. Servers send replies in the `Form` that a client agent asks for. |
  */
 
 export const CONSUL_PROTOCOL = 0;

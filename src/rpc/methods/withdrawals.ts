@@ -12,6 +12,7 @@ import {
   PlaceEffect,
   WithdrawalEffect,
 } from '../../model/withdrawals/effect.ts';
+import { HubDevices, HubDevicesQuery } from '../../model/withdrawals/hub-devices.ts';
 import { LedgerExcerpt, LedgerExchange } from '../../model/withdrawals/withdrawal.ts';
 import { bool, list } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
@@ -26,6 +27,17 @@ export const WITHDRAWAL_BARS: RpcMethod<DCSpecificRequest, IndexedBars> = {
   effect: ONLY_READS,
   sinceProtocol: 2,
   needs: NOTHING,
+};
+
+/** From a site that cannot store the lists of its groups. Its link proves its name. */
+export const WITHDRAWAL_DEVICES: RpcMethod<HubDevicesQuery, HubDevices> = {
+  name: 'Withdrawal.Devices',
+  request: HubDevicesQuery,
+  reply: HubDevices,
+  effect: ROUTINE_READ,
+  sinceProtocol: 2,
+  needs: NOTHING,
+  forSites: true,
 };
 
 /** Between leaders, with their replication tokens. */

@@ -1,10 +1,11 @@
 /** `Withdrawal.…` on a server. */
 
 import { readBars } from '../../federation/withdrawals/bars.ts';
-import { type ServedMethod, serve } from '../../rpc/method.ts';
+import { provenSite, type ServedMethod, serve } from '../../rpc/method.ts';
 import {
   WITHDRAWAL_AWAIT,
   WITHDRAWAL_BARS,
+  WITHDRAWAL_DEVICES,
   WITHDRAWAL_EFFECT,
   WITHDRAWAL_ENDED,
   WITHDRAWAL_EXCHANGE,
@@ -16,8 +17,9 @@ import {
   findEffect,
 } from '../withdrawals/effect.ts';
 import { answerLedgerExchange, type LedgerDeps } from '../withdrawals/exchange.ts';
+import { readHubDevices } from '../withdrawals/unstored.ts';
 import type { WriteDeps } from './deps.ts';
-import { leadingCurrent } from './read.ts';
+import { answerRead, leadingCurrent } from './read.ts';
 import { answerRightsRead } from './rights-read.ts';
 
 /** No sidecar has more calls. */
@@ -28,6 +30,12 @@ export function withdrawalEndpoints(deps: WriteDeps & LedgerDeps): readonly Serv
     serve(WITHDRAWAL_BARS, (request, origin) =>
       answerRightsRead(deps, request, origin, (reader) => readBars(reader, deps.datacenter)),
     ),
+    serve(WITHDRAWAL_DEVICES, (request, origin) => {
+      const site = provenSite(origin);
+      return answerRead(deps, request, origin, (reader) =>
+        readHubDevices(reader, site, request.Groups),
+      );
+    }),
     serve(WITHDRAWAL_EXCHANGE, async (request) => {
       await leadingCurrent(deps);
       return answerLedgerExchange(deps, request);

@@ -141,6 +141,16 @@ export function readAddresses(content: Uint8Array): readonly string[] {
   return addresses;
 }
 
+/** Empty for a bundle that `readBundle` would refuse for its form, which reports that. */
+export function readMarks(content: Uint8Array): string {
+  try {
+    const { WithdrawnMarks } = TrustBundle.decode(content, 2 * ROOTS_MAX);
+    return areMarksOfPeer(WithdrawnMarks) ? WithdrawnMarks : '';
+  } catch {
+    return '';
+  }
+}
+
 export function readBundle(PeerName: string, content: Uint8Array): TrustBundle {
   const { TrustDomain, RootPEMs, WithdrawnMarks } = TrustBundle.decode(content, 2 * ROOTS_MAX);
   if (!/^(?=.{1,253}$)[a-z0-9-]+(\.[a-z0-9-]+)*$/.test(TrustDomain)) {

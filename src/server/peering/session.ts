@@ -14,6 +14,7 @@ import { ClosedRoutes, type ClosedRoutesOptions } from './closed-routes.ts';
 import { Exporter, type ExporterOptions } from './exporter.ts';
 import { closedRouteFault, failedExportFault, quoted, refusedImportFault } from './faults.ts';
 import type { PeerAccount } from './import-room.ts';
+import { readMarks } from './imported.ts';
 import { Importer } from './importer.ts';
 import { LIMITS } from './limits.ts';
 import type { PeerLink } from './link.ts';
@@ -88,6 +89,7 @@ export class Session {
   #heardMs = Number.NEGATIVE_INFINITY;
   #stall = { answers: -1, beats: 0 };
   #beats = 0;
+  #heardMarks = '';
   #isTerminated = false;
   #isResting = false;
 
@@ -249,6 +251,11 @@ export class Session {
     // The content is copied, because a slice would keep the whole buffer around it in memory.
     const Value = Resource?.Value ? new Uint8Array(Resource.Value) : null;
     this.#importer.take({ ...response, Resource: Resource && { ...Resource, Value } });
+    if (response.ResourceURL !== RESOURCE.roots || Value === null) return;
+    const marks = readMarks(Value);
+    if (marks === this.#heardMarks) return;
+    this.#heardMarks = marks;
+    this.#report();
   }
 
   #answer({ Nonce: ResponseNonce, ResourceURL }: Response, refusal: string | undefined): void {
@@ -281,6 +288,7 @@ export class Session {
       lastHeartbeatMs: this.#lastHeartbeatMs,
       lastReceiveMs: this.#lastReceiveMs,
       lastSendMs: this.#exporter.lastSendMs,
+      heardMarks: this.#heardMarks,
       problem:
         (refused && refusedImportFault(name, ...refused)) ??
         (unsent && failedExportFault(name, ...unsent)) ??

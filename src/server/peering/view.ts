@@ -14,6 +14,8 @@ export interface StreamActivity {
   readonly lastHeartbeatMs: number | null;
   readonly lastReceiveMs: number | null;
   readonly lastSendMs: number | null;
+  /** The withdrawn marks in the last roots that have arrived, whether or not they could be stored. */
+  readonly heardMarks: string;
   /** What the open stream fails to import or export; `null` if all is well. */
   readonly problem: PeerFault | null;
 }

@@ -4,6 +4,7 @@
  * the servers' data stay equal.
  */
 
+import { sameValue } from '../../base/same-value.ts';
 import { ObjectTree } from './object-tree.ts';
 import type { RowTree } from './rows.ts';
 import type { StoreSource } from './store.ts';
@@ -22,6 +23,10 @@ export interface Amendment {
   /** `undefined` stands for no row. */
   readonly before: unknown;
   readonly after: unknown;
+}
+
+function isSame(one: Amendment, other: Amendment | undefined): boolean {
+  return one.key === other?.key && one.before === other.before && sameValue(one.after, other.after);
 }
 
 /** Why a server must not decide on rights: it lacks a withdrawal of this datacenter. */
@@ -49,9 +54,11 @@ export class AmendedStore implements RightsSource {
     this.below = below;
   }
 
-  /** Replaces all amendments, and wakes all readers. */
+  /** Replaces all amendments, and wakes all readers if that changes anything. */
   amend(amendments: readonly Amendment[]): void {
-    if (amendments.length + this.#amendments.length === 0) return;
+    const known = this.#amendments;
+    if (amendments.length === known.length && amendments.every((one, at) => isSame(one, known[at])))
+      return;
     this.#amendments = amendments;
     this.#changed();
   }

@@ -102,6 +102,7 @@ describe('the tree of an agent', () => {
           charter-watch
           upkeep
           position-watch.group
+          stuck-store
           position-announcer.lan
           position-watch.primary
           position-announcer.wan

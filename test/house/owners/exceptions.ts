@@ -20,6 +20,8 @@ export const SHARED_VALUES: Reasons = {
     'like the log, it queues lines from the listeners and endpoints; one actor stores them',
   AgentCache:
     'it caches answers of servers; these files only close the cache of their own listener or request',
+  AmendedStore:
+    'each of its three layers has one writer: the watch of the group, of the peers, or of the primary',
   ClockCheck: 'it caches the times that the other voters have told; an old survey is made again',
   Allowance: 'it counts the requests of all ways into a server against one limit',
   UnfinishedMessages: 'it counts the bytes of all answers that are arriving against one limit',

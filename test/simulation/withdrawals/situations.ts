@@ -10,6 +10,7 @@ import { WITHDRAWN_MS } from '../everything/checks/withdrawn.ts';
 import type { Node } from '../everything/node.ts';
 import { backUpNow, sendCopies } from '../everything/operations/back-up.ts';
 import { addDatacenter, addNode, found } from '../everything/operations/join.ts';
+import { addPeer } from '../everything/operations/peer.ts';
 import { loseAndRestore } from '../everything/operations/restore.ts';
 import { answerOf, ask, insist } from '../everything/operator.ts';
 import { type Datacenter, type Scene, Violation } from '../everything/scene.ts';
@@ -33,6 +34,10 @@ const PLAYS = {
   'cut-off-server': cutOffServer,
   'hung-follower': hungFollower,
   'full-secondary': fullSecondary,
+  'full-site': (scene) => stuckSite(scene, ({ host }) => host.fillDisk()),
+  'hung-site': (scene) => stuckSite(scene, ({ host }) => host.hangDisk()),
+  'full-hub': (scene) => stuckHub(scene, ({ host }) => host.fillDisk()),
+  'hung-hub': (scene) => stuckHub(scene, ({ host }) => host.hangDisk()),
   'lagging-secondary': laggingSecondary,
   'absent-follower': absentFollower,
   'restored-server': restoredServer,
@@ -101,14 +106,18 @@ async function addUser(scene: Scene, name: string, desk: Node, server: Node) {
   };
 }
 
-/** Resolves with the leader and the two followers of the primary. */
-async function growToThree(scene: Scene): Promise<readonly [Node, Node, Node]> {
-  const { primary } = scene;
-  for (let more = 0; more < 2; more += 1) await addNode(scene, primary, 'server');
-  await scene.until('Three voters', async () => scene.claims.get('servers of east')?.doubt());
-  const { text } = await answerOf(scene, primary, { path: '/v1/status/leader' });
+/** Resolves with the leader and the two followers. */
+async function growToThree(
+  scene: Scene,
+  place = scene.primary,
+): Promise<readonly [Node, Node, Node]> {
+  for (let more = 0; more < 2; more += 1) await addNode(scene, place, 'server');
+  await scene.until('Three voters', async () =>
+    scene.claims.get(`servers of ${place.name}`)?.doubt(),
+  );
+  const { text } = await answerOf(scene, place, { path: '/v1/status/leader' });
   const leads = ({ host }: Node): number => Number(text.includes(`${host.address}:`));
-  return primary.nodes.toSorted((a, b) => leads(b) - leads(a)) as [Node, Node, Node];
+  return place.nodes.toSorted((a, b) => leads(b) - leads(a)) as [Node, Node, Node];
 }
 
 function separate(scene: Scene, one: readonly Node[], other: readonly Node[]): Undo {
@@ -264,21 +273,118 @@ async function withdrawOneOfTwo(
   await demand('work', 'After the withdrawal of another caller', [kept]);
 }
 
-/** Two hosts of a site offer a device, and one of them is off when a caller leaves the fleet's file. */
-async function absentFollower(scene: Scene): Promise<void> {
-  const [hub, site] = [firstServer(scene.primary), await addDatacenter(scene, 'site')];
-  for (let more = 0; more < 2; more += 1) await addNode(scene, site, 'server');
-  const [staying, absent] = site.nodes as [Node, Node];
-  const service = startProgram(scene, staying);
+/** Resolves with the function that applies a fleet's file in which these callers may call the device. */
+async function offerDevice(
+  scene: Scene,
+  service: Service & { port: number },
+  hosts: readonly Node[],
+) {
+  const hub = firstServer(scene.primary);
   const follow = { clinics: { offers: [`127.0.0.1:${service.port}`] } };
-  for (const node of [staying, absent]) await reloadWith(scene, node, { follow });
-  const apply = async (allow: readonly string[]) => {
+  for (const node of hosts) await reloadWith(scene, node, { follow });
+  return async (allow: readonly string[]) => {
     const expose = { [service.name]: { to: `${service.port}`, allow } };
-    const file = { hub: 'east', group: { clinics: { sites: [site.name], expose } } };
+    const sites = [service.node.datacenter.name];
     const path = `${hub.host.home}/fleet.json`;
+    const file = { hub: 'east', group: { clinics: { sites, expose } } };
     await hub.host.files.write(path, JSON.stringify(file));
     await insist(scene, hub, ['apply', '-yes', path]);
   };
+}
+
+/** A server of a site hears that two callers have lost its device, and cannot store that. */
+async function stuckSite(scene: Scene, breakDisk: (node: Node) => Undo): Promise<void> {
+  const { primary } = scene;
+  const [hub, site] = [firstServer(primary), await addDatacenter(scene, 'site')];
+  // By the seed, the site has two more servers that store everything.
+  const stuck = scene.seed % 3 === 0 ? (await growToThree(scene, site))[2] : firstServer(site);
+  const service = startProgram(scene, stuck);
+  const apply = await offerDevice(scene, service, [stuck]);
+  await apply(['till@east', 'scale@east']);
+  const stolen = await addClient(scene, primary);
+  await insist(scene, hub, ['permit', stolen.name, 'scale']);
+  const callsOf = (name: string, node: Node, token?: string) =>
+    probeCalls(scene, { name, node, service, token });
+  const [unlisted, expelled] = [
+    await callsOf('till', hub, primary.token),
+    await callsOf('scale', stolen),
+  ];
+  const kept = await callsOf('scale', hub, primary.token);
+  await scene.stage.pause(10 * SECOND_MS);
+
+  scene.say(`Fault: the disk of ${stuck.name} takes no writes.`);
+  const repair = breakDisk(stuck);
+  // By the seed, the site has long had other things to store.
+  if (scene.seed % 2 === 0) {
+    await expose(scene, hub, [`printer@${site.name}`]);
+    await scene.stage.pause(5 * MINUTE_MS);
+  }
+  await demand('work', 'Before the withdrawals', [...unlisted, ...expelled, ...kept]);
+  // The expelled host hears of nothing more, and so uses its certificate as a thief would.
+  await insist(scene, hub, ['federation expel', '-yes', stolen.name]);
+  await scene.stage.pause(WITHDRAWN_MS);
+  await demand('fail', 'Five seconds after the expulsion', expelled);
+  await apply(['scale@east']);
+  await scene.stage.pause(WITHDRAWN_MS);
+  await demand('fail', 'Five seconds after the new list', unlisted);
+  await scene.stage.pause(2 * BEHIND_MS);
+  await demand('fail', 'Two minutes later', [...unlisted, ...expelled]);
+  await demand('work', 'While the withdrawals are only in memory', kept);
+
+  await apply(['till@east', 'scale@east']);
+  repair();
+  await untilWorking(scene, [unlisted[0]]);
+  await demand('fail', 'After the repair', expelled);
+  await demand('work', 'After the repair', kept);
+}
+
+/** The only server of a hub hears that a site, or by the seed a peer, has expelled a caller's host. */
+async function stuckHub(scene: Scene, breakDisk: (node: Node) => Undo): Promise<void> {
+  const stuck = firstServer(scene.primary);
+  const place = scene.seed % 2 === 0 ? await addPeer(scene) : await addDatacenter(scene, 'site');
+  const service = await expose(scene, stuck, [`till@${place.name}`]);
+  const stolen = await addClient(scene, place);
+  await insist(scene, place, ['permit', stolen.name, 'till']);
+  const expelled = await probeCalls(scene, {
+    name: 'till',
+    node: stolen,
+    service,
+    token: undefined,
+  });
+  const kept = await probeCalls(scene, {
+    name: 'till',
+    node: firstServer(place),
+    service,
+    token: place.token,
+  });
+  await scene.stage.pause(10 * SECOND_MS);
+
+  scene.say(`Fault: the disk of ${stuck.name} takes no writes.`);
+  const repair = breakDisk(stuck);
+  await insist(scene, firstServer(place), ['federation expel', '-yes', stolen.name]);
+  await scene.stage.pause(WITHDRAWN_MS);
+  await demand('fail', 'Five seconds after the expulsion', expelled);
+  await scene.stage.pause(2 * BEHIND_MS);
+  await demand('fail', 'Two minutes later', expelled);
+  await demand('work', 'While the withdrawal is only in memory', kept);
+  repair();
+  await scene.stage.pause(BEHIND_MS);
+  await demand('fail', 'After the repair', expelled);
+  await demand('work', 'After the repair', kept);
+}
+
+async function probeCalls(scene: Scene, caller: Omit<Holder, 'port'>) {
+  const holder = await reach(scene, caller);
+  return [await probe(scene, holder, 'new call'), await probe(scene, holder, 'open call')] as const;
+}
+
+/** Two hosts of a site offer a device, and one of them is off when a caller leaves the fleet's file. */
+async function absentFollower(scene: Scene): Promise<void> {
+  const site = await addDatacenter(scene, 'site');
+  for (let more = 0; more < 2; more += 1) await addNode(scene, site, 'server');
+  const [staying, absent] = site.nodes as [Node, Node];
+  const service = startProgram(scene, staying);
+  const apply = await offerDevice(scene, service, [staying, absent]);
   await apply(['till@east', 'scale@east']);
   await scene.until('Three voters', async () =>
     scene.claims.get(`servers of ${site.name}`)?.doubt(),
