@@ -8,6 +8,7 @@ import { PEERING_DISABLED } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/peering.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
+import { peeringsTable } from '../../state/store/later-tables.ts';
 import { catalogReader } from '../../state/store/peer-catalog.ts';
 import { bundlesFor, consumersOf, exportedNames } from '../../state/store/read/exports.ts';
 import { peeringByName, peerings, trustBundles } from '../../state/store/read/peering.ts';
@@ -102,7 +103,12 @@ function reads(deps: PeeringDeps): readonly ServedMethod[] {
     ),
     serve(method.PEERING_INHERITANCE, (request, origin) =>
       answerRead(deps, request, origin, (reader) => ({
-        index: maxIndex(reader, configEntriesTable.name, systemMetadataTable.name),
+        index: maxIndex(
+          reader,
+          configEntriesTable.name,
+          systemMetadataTable.name,
+          peeringsTable.name,
+        ),
         result: { HasLeftExports: hasLeftExports(reader, request.Name) },
       })),
     ),

@@ -11,6 +11,7 @@ import { writeRecord } from '../../state/fsm/write-row.ts';
 import { ROWS } from '../../state/rows/table.ts';
 import { checkedRecordIn, checkedRecordsIn } from '../../state/store/read/checked-record.ts';
 import { isConsumer } from '../../state/store/read/exports.ts';
+import { peeringByName } from '../../state/store/read/peering.ts';
 import { nameKey } from '../../state/store/table.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import type { WriteDeps } from '../endpoints/deps.ts';
@@ -43,9 +44,10 @@ export async function claimNameForSite(deps: Deps, site: string): Promise<void> 
   await writeRecord(deps.raftApply, note, null);
 }
 
-/** Whether something is exported to this name, and a deleted peer or a removed site has had it. */
+/** Whether a new peer of this name would get what was exported to a deleted peer or a removed site. */
 export function hasLeftExports(reader: StoreReader, typed: string): boolean {
   const name = nameKey(typed);
+  if (peeringByName(reader, name)?.DeletedAt === null) return false;
   const isFormer =
     checkedRecordIn(reader, ROWS.formerPeers.at(name)) !== null ||
     siteNamed(reader, name)?.removed === true;

@@ -308,6 +308,29 @@ export const OPERATION_DIALOGS = {
       },
     },
     {
+      title: 'under the name of a deleted peer with exports',
+      verb: 'Make a token anyway',
+      read: readPeerings,
+      leaves: [{ State: 'PENDING' }],
+      async prepare(lab, name) {
+        await lab.ask('POST', 'peering/token', { PeerName: name });
+        const Services = [{ Name: 'db', Consumers: [{ Peer: name }] }];
+        await lab.ask('PUT', 'config', { Kind: 'exported-services', Name: 'default', Services });
+        await lab.ask('DELETE', `peering/${name}`);
+        await until(
+          'no peering',
+          READY_MS,
+          async () => (await readPeerings(lab, name)).length === 0,
+        );
+      },
+      async open(page, name) {
+        await visit(page, 'peers?add=1');
+        await page.getByLabel('Your name for the peer').fill(name);
+        await press(page.getByRole('dialog'), 'Make a token');
+        await page.getByText('A deleted peer has had this name').waitFor();
+      },
+    },
+    {
       ...{
         title: "by the peer's token",
         verb: 'Connect',
