@@ -25,7 +25,7 @@ export async function changeConfigEntry<Entry extends object>(
   for (let left = ATTEMPTS_MAX; left > 0; left--) {
     const stored = (await attempt(`Error reading config entry ${kind}/${name}`, () =>
       left === ATTEMPTS_MAX ? localEntry(api, { kind, name }) : originalEntry(api, { kind, name }),
-    )) as (Entry & { readonly ModifyIndex?: number }) | undefined;
+    )) as (Entry & { readonly Name?: string; readonly ModifyIndex?: number }) | undefined;
     const changed = change(stored);
     if (changed === 'keep') return false;
     const cas = stored?.ModifyIndex ?? 0;
@@ -35,7 +35,8 @@ export async function changeConfigEntry<Entry extends object>(
         : api.read(
             'PUT /v1/config',
             { cas },
-            JSON.stringify({ ...changed, Kind: kind, Name: name }),
+            // An entry is found in any letter case, but applies only to the spelling that it has.
+            JSON.stringify({ ...changed, Kind: kind, Name: stored?.Name ?? name }),
           ),
     );
     if (isWritten === true) return true;

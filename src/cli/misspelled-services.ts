@@ -60,7 +60,18 @@ interface Source {
 
 function lookAtSources(api: Api, destination: string) {
   const path = `/v1/config/service-intentions/${encodeURIComponent(destination)}`;
-  return look<{ readonly Sources?: readonly Source[] }>(api, path);
+  return look<{ readonly Name: string; readonly Sources?: readonly Source[] }>(api, path);
+}
+
+/** A sentence if the intentions for `typed` are stored in another letter case; otherwise empty. */
+export async function misspelledDestinationNote(api: Api, typed: string) {
+  if (typed.includes('/')) return '';
+  const seen = await lookAtSources(api, typed);
+  const meant = ('found' in seen && seen.found?.Name) || typed;
+  if (meant === typed) return '';
+  return printable(
+    `No intention is for ${typed}: letter case counts, so write ${meant}. If you do mean that name, write ${JSON.stringify(INSISTING + typed)}.`,
+  );
 }
 
 /**

@@ -31,7 +31,12 @@ import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import { warnOfHiddenLists } from '../hidden-lists.ts';
 import { INTENTION_FIELDS, type Intention } from '../intention-fields.ts';
 import { formatted, jsonForm, printJson, wantsJson } from '../json-output.ts';
-import { lookalikeWarnings, misspelledCallerNote, mistakeIn } from '../misspelled-services.ts';
+import {
+  lookalikeWarnings,
+  misspelledCallerNote,
+  misspelledDestinationNote,
+  mistakeIn,
+} from '../misspelled-services.ts';
 import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 import { intentionCreateCommand } from './intention-create.ts';
@@ -267,6 +272,7 @@ function serviceOf(destination: string): string {
 async function refuseMistake(api: AgentApi, source: string, destination: string): Promise<void> {
   const mistake =
     (await mistakeIn(api, [source, destination])) ||
+    (await misspelledDestinationNote(api, destination)) ||
     (await misspelledCallerNote(api, source, serviceOf(destination)));
   if (mistake !== '') throw new CommandError(`Nothing was deleted. ${mistake}`);
   const { Peer } = parseCaller(source);

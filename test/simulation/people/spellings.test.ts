@@ -129,6 +129,12 @@ test('a deletion under a misspelled name does not pass for a withdrawal', LONG, 
     const deletion = await run(`intention delete -if-exists ${typed} wiki`);
     expect.soft(deletion, typed).toEqual(refusal(`write ${meant}`));
   }
+  expect.soft(await run('intention delete -if-exists shop Wiki')).toEqual(refusal('write wiki'));
+  await succeed('intention delete -if-exists shop default/Wiki');
+  await succeed('intention create scale@clinic wiki');
+  await succeed('intention delete scale@clinic Wiki');
+  // The entry keeps its name, and so its other callers.
+  expect.soft(await succeed('intention list')).not.toContain('Wiki');
   await succeed('intention delete -if-exists default/Shop wiki');
   // A repeated deletion of the local caller must succeed.
   expect(await succeed('intention delete -if-exists till wiki')).toContain('till@clinic');
