@@ -24,6 +24,8 @@ export interface LoginIdentity {
   readonly person: string;
   /** The names of the values and lists that the user could have chosen, such as `value.first_name`. */
   readonly editable: readonly string[];
+  /** The names of the values and lists that the provider has sent, or has left out at a login. */
+  readonly known?: readonly string[] | undefined;
 }
 
 export interface AuthMethod {

@@ -122,7 +122,7 @@ export function mappedLists(
 }
 
 /** Finds a claim by name, or by JSON pointer if it begins with a slash. */
-function claimAt(claims: Claims, claim: string): unknown {
+export function claimAt(claims: Claims, claim: string): unknown {
   if (!claim.startsWith('/')) return Object.hasOwn(claims, claim) ? claims[claim] : undefined;
   let value: unknown = claims;
   for (const part of claim.slice(1).split('/')) {

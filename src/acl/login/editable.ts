@@ -1,4 +1,4 @@
-/** Finds out whether a binding rule depends on a claim that its user can edit. */
+/** Finds out whether a binding rule depends on a claim that its user can edit, or that is not known. */
 
 import { parseTemplate, type Tree } from '../../base/hil/parse.ts';
 import type { ACLBindingRule } from '../../model/acl/acl.ts';
@@ -6,18 +6,27 @@ import { type FilterTree, parseFilter } from '../../model/filter/parse.ts';
 
 /** The first of the variables that the rule reads. The rule must be valid. */
 export function editableReadBy(
-  { Selector, BindName, BindVars }: ACLBindingRule,
+  rule: ACLBindingRule,
   editable: readonly string[],
 ): string | undefined {
   if (editable.length === 0) return undefined;
-  const templates = [BindName, BindVars?.Name ?? ''].filter((text) => text.includes('${'));
-  const read = [
-    ...(Selector === '' ? [] : selectedBy(parseFilter(Selector))),
-    ...templates.flatMap((text) => filledIn(parseTemplate(text))),
-  ];
+  const read = listRead(rule);
   // A selector such as `value is empty` depends on all of them.
   const asksForKeys = (name: string): boolean => read.includes(name.split('.')[0] ?? '');
   return editable.find((name) => read.includes(name) || asksForKeys(name));
+}
+
+/** Whether the rule reads a variable that is not among the known ones. */
+export function readsUnknown(rule: ACLBindingRule, known: readonly string[]): boolean {
+  return listRead(rule).some((name) => name.includes('.') && !known.includes(name));
+}
+
+function listRead({ Selector, BindName, BindVars }: ACLBindingRule): readonly string[] {
+  const templates = [BindName, BindVars?.Name ?? ''].filter((text) => text.includes('${'));
+  return [
+    ...(Selector === '' ? [] : selectedBy(parseFilter(Selector))),
+    ...templates.flatMap((text) => filledIn(parseTemplate(text))),
+  ];
 }
 
 function selectedBy(tree: FilterTree): readonly string[] {

@@ -8,6 +8,7 @@ import { personNameViolation } from '../../model/people/names.ts';
 import { ACLPerson, BIND_GROUP, BIND_SITE_READ, bindsPeople } from '../../model/people/person.ts';
 import { LoginDenied, type LoginIdentity } from './auth-method.ts';
 import { bindingsOf } from './bindings.ts';
+import { readsUnknown } from './editable.ts';
 import { JWT_SELECTABLE } from './jwt.ts';
 
 /** Of the mapped claims, which the token keeps. Two hundred groups of Entra ID take a quarter of this. */
@@ -17,6 +18,7 @@ const storedClaims = z.object({
   selectable: z.unknown(),
   variables: z.array(z.tuple([z.string(), z.string()])),
   editable: z.array(z.string()),
+  known: z.array(z.string()),
 });
 
 /**
@@ -37,13 +39,14 @@ export function personOf(
   known: Pick<ACLPerson, 'Name' | 'Method' | 'Datacenter'>,
   identity: Omit<LoginIdentity, 'person'>,
 ): ACLPerson {
-  const own = rules.filter(({ BindType }) => bindsPeople(BindType));
+  const { selectable, variables, editable, known: told = [] } = identity;
+  // Taken for empty, an unknown claim would pass a selector such as `temps not in list.groups`.
+  const own = rules.filter((rule) => bindsPeople(rule.BindType) && !readsUnknown(rule, told));
   const bindings = bindingsOf(own, { selectable: JWT_SELECTABLE }, { person: '', ...identity });
   const named = (wanted: string): readonly string[] =>
     [...new Set(bindings.flatMap(({ type, name }) => (type === wanted ? name : [])))].sort();
   const [Groups, Reads] = [named(BIND_GROUP), named(BIND_SITE_READ)];
-  const { selectable, variables, editable } = identity;
-  const Claims = JSON.stringify({ selectable, variables: [...variables], editable });
+  const Claims = JSON.stringify({ selectable, variables: [...variables], editable, known: told });
   if (Math.max(Groups.length, Reads.length) > GROUPS_MAX)
     throw new LoginDenied(
       `the binding rules give one person more than ${GROUPS_MAX} groups or patterns of sites`,
@@ -66,6 +69,7 @@ export function readStoredIdentity({
       selectable: stored.selectable,
       variables: new Map(stored.variables),
       editable: stored.editable,
+      known: stored.known,
     }
   );
 }

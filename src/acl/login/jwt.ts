@@ -17,7 +17,7 @@ import { readConfig, seconds, text, textMap, texts } from './config.ts';
 import { askProvider } from './fetch.ts';
 import { jose } from './jose.lazy.ts';
 import { type KeySource, keysOfPem, type NamedKey, publishedKeys } from './keys.ts';
-import { type ClaimMappings, editableVariables, personIn } from './person.ts';
+import { type ClaimMappings, editableVariables, personIn, selectVariables } from './person.ts';
 
 const SETTINGS = {
   JWTSupportedAlgs: texts,
@@ -110,6 +110,7 @@ export function identityIn(claims: Claims, settings: ClaimMappings): LoginIdenti
     variables,
     person: personIn(claims, settings),
     editable: editableVariables(settings, claims),
+    known: selectVariables(settings, () => true),
   };
 }
 

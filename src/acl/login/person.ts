@@ -48,8 +48,13 @@ export interface ClaimMappings {
 
 /** The variables, such as `value.first_name`, whose claims the user can edit. */
 export function editableVariables(mappings: ClaimMappings, claims?: Claims): readonly string[] {
+  return selectVariables(mappings, (claim) => isEditable(claim, claims));
+}
+
+/** The variables whose claims pass the test. */
+export function selectVariables(mappings: ClaimMappings, passes: (claim: string) => boolean) {
   const among = (kind: string, mapping: ReadonlyMap<string, string>): readonly string[] =>
-    [...mapping].filter(([claim]) => isEditable(claim, claims)).map(([, to]) => `${kind}.${to}`);
+    [...mapping].filter(([claim]) => passes(claim)).map(([, to]) => `${kind}.${to}`);
   return [...among('value', mappings.ClaimMappings), ...among('list', mappings.ListClaimMappings)];
 }
 

@@ -184,12 +184,12 @@ async function reasonToEnd(
     writeRecord(deps.raftApply, ROWS.grants.at(grant.AccessorID), { ...grant, ...changes });
   // After a pause, another leader may have used this token, and a provider may take its second use for theft.
   await deps.consensus.verifyLeader();
-  let { RefreshToken, Sent } = grant;
+  let { RefreshToken, Empty } = grant;
   try {
     const refreshed = await oidc.refresh(grant.Flow, grant.Subject, grant.RefreshToken);
     RefreshToken = refreshed.refreshToken;
-    const { identity, sent } = await refreshed.identify(Sent);
-    Sent = sent;
+    const { identity, empty } = await refreshed.identify(Empty);
+    Empty = empty;
     const lost = lostBy(deps, row, oidc, grant, identity);
     if (lost !== undefined) return lost;
     await reviseSession(deps, grant.AccessorID, identity);
@@ -200,7 +200,7 @@ async function reasonToEnd(
     if (RefreshToken !== grant.RefreshToken) await keep({ RefreshToken });
     throw error;
   }
-  await keep({ RefreshToken, Sent, ConfirmedAtMs: deps.clock.now() });
+  await keep({ RefreshToken, Empty, ConfirmedAtMs: deps.clock.now() });
   return undefined;
 }
 

@@ -13,8 +13,8 @@ export const StoredGrant = z.object({
   RefreshToken: z.string(),
   /** What the claims gave at the login, such as `role:admins`. The session ends if one no longer follows. */
   Held: TEXTS,
-  /** The names of the mapped claims that the provider has last sent. */
-  Sent: TEXTS,
+  /** The mapped claims that the provider has left out ever since the login. */
+  Empty: TEXTS,
   /** When the provider last vouched for the person. */
   ConfirmedAtMs: z.number(),
 });

@@ -77,6 +77,7 @@ describe('with configured keys', () => {
       selectable: { value: { who: 'Ann' }, list: { teams: ['ops'] } },
       person: 'Ann',
       editable: [],
+      known: ['value.who', 'value.none', 'list.teams'],
       variables: new Map(Object.entries({ 'value.who': 'Ann', 'value.none': '' })),
     });
   });

@@ -108,6 +108,44 @@ it('gives nobody a group because a refresh has left out a claim', async () => {
   await lab.stop();
 });
 
+it('lets no rule take a claim for empty of which the provider has not spoken', async () => {
+  const lab = await startLoginLab(1, 1);
+  const put = (path: string, body: object) => lab.json(`PUT acl/${path}`, body, ROOT);
+  const mapping = (claim: string) => ({
+    ListClaimMappings: { groups: 'groups', [claim]: 'kinds' },
+  });
+  const cases = {
+    'never-had': { claims: {}, before: mapping('kinds'), after: mapping('kinds') },
+    'mapped-later': { claims: { kinds: ['temps'] }, before: {}, after: mapping('kinds') },
+    dropped: { claims: { kinds: ['temps'] }, before: mapping('kinds'), after: mapping('kinds') },
+    nested: {
+      claims: { realm: { kinds: ['temps'] } },
+      before: mapping('/realm/kinds'),
+      after: mapping('/realm/kinds'),
+    },
+  };
+  const sessions = new Map<string, string>();
+  for (const [name, { claims, before, after }] of Object.entries(cases)) {
+    const issuer = await lab.addMethod(name);
+    await put('auth-method', methodOf(name, issuer, before));
+    const rule = { AuthMethod: name, BindType: 'people', BindName: 'all' };
+    await put('binding-rule', rule);
+    issuer.claims = claims;
+    sessions.set(name, await lab.logIn(name));
+    issuer.claims = { realm: {} };
+    await put('auth-method', methodOf(name, issuer, after));
+    await put('binding-rule', { ...rule, BindName: 'staff', Selector: 'temps not in list.kinds' });
+  }
+  for (const minutes of [1, 11, 11]) {
+    await lab.simulation.run(minutes * MINUTE_MS);
+    for (const [name, secret] of sessions) {
+      const { Person } = await lab.json('GET acl/token/self', undefined, secret);
+      expect.soft(Person.Groups, name).toEqual(name === 'never-had' ? ['all', 'staff'] : ['all']);
+    }
+  }
+  await lab.stop();
+});
+
 it.each(seeds([1, 2]))('goes on through elections, with seed %i', async (seed) => {
   const lab = await startLoginLab(seed, 3);
   const { simulation } = lab;

@@ -2,9 +2,9 @@
 
 import type { TokenEndpointResponse } from 'openid-client';
 import { LoginDenied, type LoginDeps, LoginError, type LoginIdentity } from '../auth-method.ts';
-import { type Claims, requireAudience } from '../claims.ts';
+import { type Claims, claimAt, requireAudience } from '../claims.ts';
 import { claimsIssuedBy, identityIn } from '../jwt.ts';
-import { lacksProof, topClaimOf } from '../person.ts';
+import { lacksProof, selectVariables, topClaimOf } from '../person.ts';
 import { openidClient } from './library.lazy.ts';
 import { isEntraId, type Provider } from './provider.ts';
 import type { Flow, OidcSettings } from './settings.ts';
@@ -16,8 +16,8 @@ export interface Vouched {
   readonly identity: LoginIdentity;
   readonly subject: string;
   readonly claims: Claims;
-  /** The names of the mapped claims among them. */
-  readonly sent: string[];
+  /** The mapped claims that the login and each refresh since have left out. Only these count as empty. */
+  readonly empty: string[];
 }
 
 export interface Issued {
@@ -25,8 +25,8 @@ export interface Issued {
   readonly tokens: TokenEndpointResponse;
   /** At a refresh, whose answer need not have an ID token: the subject of the login. */
   readonly subject?: string;
-  /** At a refresh: `sent` of the last answer. */
-  readonly sentBefore?: readonly string[];
+  /** At a refresh: `empty` of the last answer. */
+  readonly emptyBefore?: readonly string[];
 }
 
 export interface IdentityDeps extends LoginDeps {
@@ -45,10 +45,13 @@ export async function identifyPerson(deps: IdentityDeps, issued: Issued): Promis
   requireWhole(signed, deps.settings);
   const claims = await withUserInfo(deps, { subject, ...issued }, signed);
   requireWhole(claims, deps.settings);
-  const sent = mappedClaims(deps.settings).filter((one) => one in claims);
-  requireSameClaims(issued, claims, deps.settings);
+  const absent = listMapped(deps.settings).filter((one) => (claimAt(claims, one) ?? null) === null);
+  const empty = absent.filter((one) => issued.emptyBefore?.includes(one) ?? true);
+  const unknown = absent.filter((one) => !empty.includes(one));
+  requireSameClaims(issued, unknown);
+  const known = selectVariables(deps.settings, (claim) => !unknown.includes(claim));
   try {
-    return { identity: identityIn(claims, deps.settings), subject, claims, sent };
+    return { identity: { ...identityIn(claims, deps.settings), known }, subject, claims, empty };
   } catch (cause) {
     throw cause instanceof LoginError ? new UnusableClaims(cause.message, { cause }) : cause;
   }
@@ -74,8 +77,13 @@ function requireAssurance({ acr }: Claims, { OIDCACRValues }: OidcSettings): voi
   throw new UnusableClaims(`the login has the level (acr) ${given}, which is not in OIDCACRValues`);
 }
 
-function mappedClaims({ ClaimMappings, ListClaimMappings }: OidcSettings): readonly string[] {
-  return [...ClaimMappings.keys(), ...ListClaimMappings.keys()].map(topClaimOf);
+/** Names, and JSON pointers. */
+function listMapped({ ClaimMappings, ListClaimMappings }: OidcSettings): readonly string[] {
+  return [...ClaimMappings.keys(), ...ListClaimMappings.keys()];
+}
+
+function mappedClaims(settings: OidcSettings): readonly string[] {
+  return listMapped(settings).map(topClaimOf);
 }
 
 /**
@@ -93,13 +101,8 @@ function requireWhole(claims: Claims, settings: OidcSettings): void {
 }
 
 /** A provider may have a claim only in ID tokens. Without one, the absence of that claim says nothing. */
-function requireSameClaims(issued: Issued, claims: Claims, settings: OidcSettings): void {
-  const { tokens, sentBefore = [] } = issued;
-  if (tokens.id_token !== undefined) return;
-  const lacking = mappedClaims(settings).find(
-    (one) => sentBefore.includes(one) && !(one in claims),
-  );
-  if (lacking === undefined) return;
+function requireSameClaims({ tokens }: Issued, [lacking]: readonly string[]): void {
+  if (tokens.id_token !== undefined || lacking === undefined) return;
   throw new UnusableClaims(
     `the refresh has brought no ID token, and the user info lacks the claim ${JSON.stringify(lacking)}. Let the provider send it there too`,
   );

@@ -180,8 +180,8 @@ export class OidcMethod implements AuthMethod {
     );
     return {
       refreshToken: tokens.refresh_token ?? refreshToken,
-      identify: (sentBefore: readonly string[]) =>
-        this.#identify({ flow, tokens, subject, sentBefore }),
+      identify: (emptyBefore: readonly string[]) =>
+        this.#identify({ flow, tokens, subject, emptyBefore }),
     };
   }
 

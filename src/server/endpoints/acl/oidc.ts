@@ -124,7 +124,7 @@ async function openNamed(deps: OidcDeps, open: OpenMethods, auth: Step): Promise
 async function beginSession(
   deps: OidcDeps,
   { row, oidc }: Opened,
-  { identity, subject, claims, sent, flow, meta, refreshToken = '' }: Admitted,
+  { identity, subject, claims, empty, flow, meta, refreshToken = '' }: Admitted,
 ): Promise<ACLToken> {
   if (oidc.settings.VerboseOIDCLogging) {
     deps.log.debug('OIDC provider response', { method: row.Name, claims: JSON.stringify(claims) });
@@ -156,7 +156,7 @@ async function beginSession(
     Subject: subject,
     RefreshToken: refreshToken,
     Held,
-    Sent: sent,
+    Empty: empty,
     ConfirmedAtMs: deps.clock.now(),
   });
   return token;
