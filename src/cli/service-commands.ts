@@ -1,8 +1,11 @@
 /** The flags and the form of output that the commands `expose`, `reach` and `permit` share. */
 
+import { describeUnchecked } from '../base/look.ts';
+import { printable } from '../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
 import { intentionsOf } from '../model/federation/declared-calls.ts';
 import { callerOf, callerText, isSameCaller, parseCaller } from '../model/intention/caller.ts';
+import { COMMAND_OWNER, listOwners } from '../model/intention/owners.ts';
 import { watchAccess } from './access-effect.ts';
 import type { AgentApi } from './agent-api.ts';
 import { UNCHANGED } from './changes.ts';
@@ -54,16 +57,32 @@ interface Matching {
   readonly SourcePeer?: string;
   readonly DestinationName: string;
   readonly Action?: string;
+  readonly Description?: string;
   readonly ExpiresAt?: string;
+}
+
+function lookAtIntentions(api: AgentApi, service: string) {
+  type Matches = Readonly<Record<string, readonly Matching[] | null>>;
+  const query = { by: 'destination', name: service };
+  return look<Matches>(api, '/v1/connect/intentions/match', { query });
+}
+
+/** A line about the callers that `-allow` still lets call the service; empty if there are none. */
+export async function describeKeptCallers(api: AgentApi, service: string): Promise<string> {
+  const seen = await lookAtIntentions(api, service);
+  if ('unknown' in seen) return `${describeUnchecked('which callers stay', seen.unknown)}\n`;
+  const kept = (seen.found?.[service] ?? [])
+    .filter((one) => one.DestinationName === service && listOwners(one).includes(COMMAND_OWNER))
+    .map((one) => callerText(callerOf(one)));
+  if (kept.length === 0) return '';
+  return `These callers of -allow stay allowed, since another host may serve ${service}: ${printable(kept.join(', '))}.\n`;
 }
 
 /** What `-allow` is about to change: it writes an intention for each caller, and exports to its place. */
 export async function callersChange(api: AgentApi, flags: Flags, service: string): Promise<Change> {
   const callers = callersOf(flags).map(parseCaller);
   if (callers.length === 0) return UNCHANGED;
-  type Matches = Readonly<Record<string, readonly Matching[] | null>>;
-  const query = { by: 'destination', name: service };
-  const seen = await look<Matches>(api, '/v1/connect/intentions/match', { query });
+  const seen = await lookAtIntentions(api, service);
   const notes = await Promise.all(callers.map((one) => unexportedNote(api, one, service)));
   return judged(seen, (found) => {
     const own = (found?.[service] ?? []).filter((one) => one.DestinationName === service);

@@ -16,6 +16,7 @@ import {
   ALLOW,
   callersChange,
   callersOf,
+  describeKeptCallers,
   modeOf,
   removeFlag,
   report,
@@ -74,7 +75,8 @@ async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
     const describeLoss = await watchCallers(api, service, CHANGED);
     if (await api.read('DELETE /v1/operator/permits', { node, service })) {
       const text = `${node} may no longer use the name ${service}, and its token is deleted.`;
-      return { text: changed('', text), effect: await describeLoss(), ...CHANGED };
+      const effect = (await describeLoss()) + (await describeKeptCallers(api, service));
+      return { text: changed('', text), effect, ...CHANGED };
     }
     const refusal = new CommandError(`${node} has no permit for ${service} in this datacenter.`);
     return { ...nothingToRemove(flags, refusal), text: formatted(flags, PERMITS, [], '') };

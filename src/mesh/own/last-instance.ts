@@ -3,12 +3,12 @@
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { disownCallers, entriesAt } from '../../federation/sites/peer-callers.ts';
-import type { HostUse } from '../../model/acl/host-access.ts';
+import { type HostUse, hostUseDescription } from '../../model/acl/host-access.ts';
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
 import { callerOf, callerText } from '../../model/intention/caller.ts';
 import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
-import { HOST_DISOWN } from '../../rpc/methods/permits.ts';
+import { HOST_DISOWN, HOST_KEEPERS } from '../../rpc/methods/permits.ts';
 import { within } from '../../world/within.ts';
 import { type Host, intentionsTo, type SidecarCaller } from './access.ts';
 
@@ -23,8 +23,8 @@ export interface EndedCallers {
 }
 
 /**
- * The host's block gives up its callers, and those of `expose -allow` go with the last instance. Never
- * rejects, since the port is closed already. `sidecarToken` must still be valid. `Use` may name another host.
+ * The host's block gives up its callers, and those of `expose -allow` go with the last instance and permit.
+ * Never rejects, since the port is closed already. `sidecarToken` must still be valid. `Use` may name another host.
  */
 export async function endOwnedCallers(
   host: Host,
@@ -77,20 +77,28 @@ async function findOtherInstance(
     CATALOG_LIST_DATACENTERS,
     CATALOG_LIST_DATACENTERS.request.zero(),
   );
-  const look = async (Datacenter: string): Promise<string> => {
+  const look = async (Datacenter: string): Promise<readonly HostUse[]> => {
     const request = ServiceSpecificRequest.of({ Datacenter, ServiceName: own.Service, Token });
     const { ServiceNodes } = await rpc.call(CATALOG_SERVICE_NODES, request);
-    const other = [...(ServiceNodes ?? [])].find(
-      ({ Node }) => Datacenter !== own.Datacenter || Node !== own.Node,
-    );
-    return other === undefined ? '' : `${other.Node} has another instance`;
+    return [...(ServiceNodes ?? [])].map(({ Node }) => ({ ...own, Datacenter, Node }));
   };
-  const found = await Promise.all(
-    datacenters.map((name) =>
-      within(clock, LOOK_MS, () => look(name)).catch(
-        () => `${name} does not say whether it has an instance`,
-      ),
-    ),
+  const found = await Promise.allSettled(
+    datacenters.map((name) => within(clock, LOOK_MS, () => look(name))),
   );
-  return found.find(Boolean) ?? '';
+  const Instances = found
+    .flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
+    .filter((use) => !isSameUse(use, own));
+  const [keeper] = may?.allows('acl:read')
+    ? await rpc.call(HOST_KEEPERS, { Datacenter: '', Use: own, Instances, Token: token })
+    : Instances;
+  if (keeper !== undefined) {
+    const isRunning = Instances.some((use) => isSameUse(use, keeper));
+    return `${keeper.Node} has ${isRunning ? 'another instance' : 'a permit for it'}`;
+  }
+  const silent = datacenters.find((_, at) => found[at]?.status === 'rejected');
+  return silent === undefined ? '' : `${silent} does not say whether it has an instance`;
+}
+
+function isSameUse(one: HostUse, other: HostUse): boolean {
+  return hostUseDescription(one) === hostUseDescription(other);
 }

@@ -41,6 +41,14 @@ export const DisownRequest = struct({
   Token: str,
 });
 
+/** `Use` is the host that gives up its service, and `Instances` are the others in the catalog. */
+export const KeepersRequest = struct({
+  Datacenter: str,
+  Use: HostUse,
+  Instances: list(HostUse),
+  Token: str,
+});
+
 export const HostTokenRequest = struct({ Use: HostUse, Token: str, AllowStale: bool });
 export type HostTokenRequest = TypeOf<typeof HostTokenRequest>;
 

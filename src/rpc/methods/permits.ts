@@ -5,11 +5,12 @@ import {
   ExposeRequest,
   HostToken,
   HostTokenRequest,
-  type HostUse,
+  HostUse,
+  KeepersRequest,
   PermitRequest,
 } from '../../model/acl/host-access.ts';
 import { bool, list, str, type TypeOf } from '../../wire/msgpack/schema.ts';
-import { type Command, phrase } from '../effect.ts';
+import { type Command, phrase, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 
 const permitOf = ({ Node, Service }: HostUse): string => `${Service || 'DNS'} on ${Node}`;
@@ -53,6 +54,17 @@ export const HOST_DISOWN: RpcMethod<TypeOf<typeof DisownRequest>, readonly strin
   sinceProtocol: 2,
   needs: { rights: () => [['acl:write']] },
   routing: { to: 'primary', access: 'write' },
+};
+
+/** The other hosts that may serve a name: the instances that have not lost their permit, then all with a permit. */
+export const HOST_KEEPERS: RpcMethod<TypeOf<typeof KeepersRequest>, readonly HostUse[]> = {
+  name: 'HostAccess.Keepers',
+  request: KeepersRequest,
+  reply: list(HostUse),
+  effect: ROUTINE_READ,
+  sinceProtocol: 2,
+  needs: { rights: () => [['acl:read']] },
+  routing: { to: 'primary', access: 'read' },
 };
 
 /** Replies whether there was a permit. */

@@ -22,6 +22,7 @@ import {
   entriesAt,
   exportToPeerCallers,
 } from '../../federation/sites/peer-callers.ts';
+import { isWithdrawn } from '../../federation/withdrawals/ledger.ts';
 import {
   ACLPolicyBatchDeleteRequest,
   type ACLToken,
@@ -45,6 +46,7 @@ import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import {
   HOST_DISOWN,
   HOST_EXPOSE,
+  HOST_KEEPERS,
   HOST_PERMIT,
   HOST_REVOKE,
   HOST_TOKEN,
@@ -52,6 +54,7 @@ import {
 import { isStarted } from '../../rpc/permits/gateway.ts';
 import { COMMAND_TYPES } from '../../state/fsm/command-types.ts';
 import {
+  policies,
   policyById,
   policyByName,
   roleById,
@@ -63,6 +66,7 @@ import { serveWrite } from '../history/authors.ts';
 import { createManagedToken, writePolicy } from '../joining/access-writes.ts';
 import type { JoinDeps } from '../joining/host.ts';
 import { isCurrentDevice } from '../sites/followed-lists.ts';
+import { readMeshId, scopedName } from '../withdrawals/grants/names.ts';
 import { readable } from './read.ts';
 import { storedEntries } from './stored-entries.ts';
 
@@ -103,6 +107,10 @@ export function permitEndpoints(deps: JoinDeps): readonly ServedMethod[] {
       oneAtATime(() => disownCallers(storedEntries(deps), Use.Service, Owners)),
     ),
     serveWrite(deps, HOST_REVOKE, (deps, { Use }) => oneAtATime(() => revoke(deps, Use))),
+    serve(HOST_KEEPERS, async ({ Use, Instances }) => {
+      await readable(deps, { AllowStale: false, RequireConsistent: true });
+      return listKeepers(deps, Use, Instances);
+    }),
     serve(HOST_TOKEN, (request) => ownToken(deps, request)),
   ];
 }
@@ -217,6 +225,20 @@ async function revoke(deps: JoinDeps, use: HostUse): Promise<boolean> {
   const PolicyIDs = [policy.ID];
   await deps.raftApply(COMMAND_TYPES.ACLPolicyDelete, ACLPolicyBatchDeleteRequest, { PolicyIDs });
   return true;
+}
+
+/** A host that is stopped has a permit and no instance. One that has lost its permit stays in the catalog. */
+function listKeepers(deps: JoinDeps, own: HostUse, instances: readonly HostUse[]) {
+  const view = deps.store.view();
+  const hasLost = (use: HostUse): boolean =>
+    isWithdrawn(view, 'permit', scopedName(readMeshId(view), policyName(use)));
+  const places = [deps.datacenter, ...deps.datacenters()];
+  const permitted = policies(view)
+    .result.flatMap(({ Description }) => hostUseOf(Description) ?? [])
+    .filter(({ Datacenter, Service }) => Service === own.Service && places.includes(Datacenter));
+  return [...instances.filter((use) => !hasLost(use)), ...permitted].filter(
+    (use) => hostUseDescription(use) !== hostUseDescription(own),
+  );
 }
 
 /** What a host gets is global and never expires. No operator has granted the one for DNS. */

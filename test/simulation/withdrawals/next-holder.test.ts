@@ -57,6 +57,35 @@ test('the callers of -allow end with the permit of the last instance', LONG, asy
   expect(await succeed('expose -remove stock', app, own)).not.toMatch(/permit|stay allowed/);
 });
 
+test('the callers of -allow stay exactly while a host may serve them', LONG, async () => {
+  const { scene, succeed, listRules } = await startScene();
+  const app = await scene.add(scene.host('app-1', 'none'), 'kind=client&name=app-1');
+  // The service of `app-2` is not running at the moment.
+  await succeed('permit -allow=till app-2 away');
+  await succeed('permit app-3 away');
+  expect.soft(await succeed('permit -remove app-3 away')).toMatch(/stay allowed.*till/);
+  await succeed('expose away 7000');
+  await succeed('reach -as=away db 7001', app);
+  expect.soft(await succeed('expose -remove away')).toContain('has a permit');
+  await succeed('permit -remove app-2 away');
+  expect.soft(await listRules()).toEqual(['till away']);
+  await succeed('reach -remove 7001', app);
+  expect.soft(await listRules()).toEqual([]);
+
+  // An instance that has lost its permit stays in the catalog, and serves nobody.
+  for (const at of [scene.hub, app]) await succeed('expose -allow=till stock 7000', at);
+  await scene.simulation.run(5 * SECOND_MS);
+  await succeed('permit -remove app-1 stock');
+  expect.soft(await succeed('permit -remove hub-1 stock')).toContain('till loses stock');
+
+  // An instance that has never needed a permit does.
+  await scene.json(app, 'PUT', '/v1/agent/service/register', { Name: 'plain' });
+  await succeed('permit -allow=till app-2 plain');
+  await scene.simulation.run(5 * SECOND_MS);
+  await succeed('permit -remove app-2 plain');
+  expect(await listRules()).toEqual(['till plain']);
+});
+
 test('a new datacenter gets no share and no caller of a removed one', LONG, async () => {
   const { scene, succeed, listRules } = await startScene();
   const block = 'expose "db" { to = 5432, allow = ["till"] }';

@@ -399,7 +399,13 @@ async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSide
   };
   const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
   if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
-  if (caller.may.allows('acl:write')) return said(await revokePermit(http, context, found.As));
+  if (caller.may.allows('acl:write')) {
+    const permit = await revokePermit(http, context, found.As);
+    // The permit of a port of `reach` may have been the last one.
+    if (!callers && permit === 'deleted')
+      await endOwnedCallers(host, caller, useOf(host, found.As), caller.token);
+    return said(permit);
+  }
   const agentToken = context.acls?.tokens.secret('agent') ?? '';
   return said(isGone && (await lacksPermit(host, found.As, agentToken)) ? '' : 'kept');
 }
