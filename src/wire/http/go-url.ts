@@ -20,6 +20,9 @@ const HOST_AND_PORT = /^(\[[^\]]+\]|[^\s:[\]\\]*)(?::(\d*))?$/;
 const NOT_IN_PATH = /[^\w.~!$&'()*+,;=:@[\]%/-]+/g;
 /** Go sends these as they are, which no server needs and most refuse. */
 const NOT_IN_QUERY = /[^!-~]+/g;
+const PASSWORD = /^(\w+:\/\/[^/:]*):[^/]*@/;
+/** In a text that is no URL, all up to the last `@` may be the password. */
+const MISTYPED_PASSWORD = /^((?:\w+:\/\/)?[^/:]*):.*@/s;
 const PORT_MAX = 65_535;
 
 /** With a `base`, the text is the `Location` of a redirect. Throws if it names no host. */
@@ -32,6 +35,9 @@ export function readGoUrl(text: string, base?: HttpUrl): HttpUrl {
   const search = escaped(query ?? '', NOT_IN_QUERY);
   const written = escaped(path, NOT_IN_PATH);
   if (authority !== undefined) {
+    // The supposed host would then be the beginning of a password, which no error may quote.
+    if (!hasValidPlace(authority) && text.split('@').length > authority.split('@').length)
+      throw new Error('invalid host or port; in a password, write / ? # as %2F %3F %23');
     const pathname = base === undefined ? written || '/' : withoutDots(written);
     return { protocol, ...authorityOf(authority), pathname, search };
   }
@@ -44,7 +50,15 @@ export function readGoUrl(text: string, base?: HttpUrl): HttpUrl {
 
 /** Without the password, as Go shows it. Both it and the user may contain an `@`. */
 export function shownUrl(url: string): string {
-  return url.replace(/^(\w+:\/\/[^/:]*):[^/]*@/, '$1:***@');
+  const [, , authority] = PARTS.exec(url.trim()) ?? [];
+  const isValid = authority !== undefined && hasValidPlace(authority);
+  return url.trim().replace(isValid ? PASSWORD : MISTYPED_PASSWORD, '$1:***@');
+}
+
+function hasValidPlace(authority: string): boolean {
+  const [, host, port = ''] =
+    HOST_AND_PORT.exec(authority.slice(authority.lastIndexOf('@') + 1)) ?? [];
+  return host !== undefined && Number(port) <= PORT_MAX;
 }
 
 type Header = Readonly<Record<string, readonly string[]>>;
@@ -66,10 +80,8 @@ function authorityOf(authority: string) {
   const at = authority.lastIndexOf('@');
   const [username = '', ...rest] = authority.slice(0, Math.max(at, 0)).split(':');
   const place = authority.slice(at + 1);
-  const [, written, port = ''] = HOST_AND_PORT.exec(place) ?? [];
-  if (written === undefined || Number(port) > PORT_MAX) {
-    throw new Error(`invalid host or port ${JSON.stringify(place)}`);
-  }
+  if (!hasValidPlace(authority)) throw new Error(`invalid host or port ${JSON.stringify(place)}`);
+  const [, written = '', port = ''] = HOST_AND_PORT.exec(place) ?? [];
   if (place === '') throw new Error('http: no Host in request URL');
   // Go dials this host for an address without one, such as `http://:8080/`.
   const name = (/[^!-~]/.test(written) && domainToASCII(written)) || written || '127.0.0.1';

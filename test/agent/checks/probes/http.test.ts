@@ -46,6 +46,16 @@ it('keeps the password of its URL out of its output, which the catalog shows', a
   expect(output).toContain('HTTP GET https://me:***@127.0.0.1:');
 });
 
+it.each(['/', '?', '#'])('hides a password whose %s makes the URL invalid', async (sign) => {
+  const [status, output] = await check(createServer(TLS), {}, `me:secret${sign}secret@`);
+  expect([status, output]).toEqual(['critical', expect.not.stringContaining('secret')]);
+});
+
+it('hides the password of a URL without a scheme', async () => {
+  const [, output] = await check(createServer(TLS), { url: 'me:secret@127.0.0.1/health' });
+  expect(output).not.toContain('secret');
+});
+
 it('sends method, body and headers over HTTP/2, without those that it forbids', async () => {
   const server = onlyHttp2(async (request, response) => {
     const body = Buffer.concat(await request.toArray());
