@@ -30,7 +30,6 @@ const ALLOWED: Readonly<Record<string, string>> = {
   'src/mesh/proxy/needs-envoy.ts': 'it is a hint at the start of a proxy, and decides no call',
   'src/mesh/troubleshoot/stopped-behind-link.ts': ADDS_TO_FAILURE,
   'src/server/backups/mirror.ts': 'the list has the servers that have confirmed a copy',
-  'src/server/withdrawals/silent-hosts.ts': 'the list has the hosts that have answered',
   'src/wire/tls/system-roots.ts': 'most of these directories do not exist, and less is trusted',
 };
 

@@ -3,9 +3,11 @@
  * through its agent, and goes on with its open calls while that agent is frozen or cut off.
  */
 
+import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import type { StatusSources } from '../../federation/status/server-report.ts';
 import { EXPOSE_FROM_META } from '../../model/catalog/own-sidecar.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
 import { WITHDRAWAL_ASK_HOSTS } from '../../rpc/methods/withdrawals.ts';
 import { servicesTable } from '../../state/store/tables.ts';
@@ -25,7 +27,8 @@ export interface HostsDeps extends Needs<'store' | 'clock' | 'datacenter' | 'lan
 
 /**
  * Resolves with their names in lower case. The agent of a sidecar of `expose` must answer. That of another
- * sidecar, such as an Envoy, may not wait for questions, and is then judged by gossip.
+ * sidecar, such as an Envoy, may not wait for questions, and is then judged by gossip. A server that
+ * could not ask its agents stands for those of which nothing is known.
  */
 export async function findSilentHosts(deps: HostsDeps, Token: string): Promise<readonly string[]> {
   const sidecars = deps.store.view().lookup(servicesTable.by.kind, 'connect-proxy');
@@ -36,15 +39,17 @@ export async function findSilentHosts(deps: HostsDeps, Token: string): Promise<r
   const failed = [...(deps.lanMembers?.() ?? [])].flatMap(({ name, status }) =>
     status === 'failed' && hosts.has(name.toLowerCase()) ? name.toLowerCase() : [],
   );
-  const { answered, late } = await askHosts(deps, [...hosts], Token);
+  const { answered, late, failing } = await askHosts(deps, [...hosts], Token);
   const silent = [...new Set([...exposing, ...failed, ...late])].filter(
     (one) => !answered.has(one),
   );
   const unasked = silent.filter((one) => !late.has(one) && !failed.includes(one));
-  if (unasked.length === 0) return silent;
+  const isUnsure = [...hosts].some((one) => !answered.has(one) && !silent.includes(one));
+  const servers = isUnsure ? failing : [];
+  if (unasked.length === 0) return [...silent, ...servers];
   await pause(deps.clock, RETURN_MS);
   const again = await askHosts(deps, unasked, Token);
-  return silent.filter((one) => !again.answered.has(one));
+  return [...silent.filter((one) => !again.answered.has(one)), ...servers];
 }
 
 async function askHosts(deps: HostsDeps, Nodes: readonly string[], Token: string) {
@@ -56,11 +61,16 @@ async function askHosts(deps: HostsDeps, Nodes: readonly string[], Token: string
       name === status.node
         ? rpc.call(WITHDRAWAL_ASK_HOSTS, request, signal)
         : status.callServer(name, WITHDRAWAL_ASK_HOSTS, request, signal),
-    ).catch(() => []);
-  const answers = (await Promise.all([...new Set([status.node, ...alive])].map(askAt))).flat();
+    );
+  const servers = [...new Set([status.node, ...alive])];
+  const results = await Promise.allSettled(servers.map(askAt));
+  const answers = results.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  // No agent waits for questions at a server of Consul.
+  const hasFailed = results.map((one) => 'reason' in one && !isUnknownMethod(textOf(one.reason)));
   const listNodes = (some: typeof answers) => new Set(some.map(({ Node }) => Node.toLowerCase()));
   return {
     answered: listNodes(answers.filter((one) => one.Error === '')),
     late: listNodes(answers.filter((one) => one.Error !== '')),
+    failing: servers.filter((_, at) => hasFailed[at]).map((name) => name.toLowerCase()),
   };
 }
