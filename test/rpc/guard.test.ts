@@ -145,8 +145,6 @@ it('only these methods are answered with any token', () => {
     'Operator.OwnStatus',
     'Peering.ExchangeSecret',
     'People.Hub',
-    // It says only whether anybody is logged in or invited.
-    'People.Present',
     'People.Redeem',
     'Restart.IsOrdered',
     'Restore.Ask',

@@ -4,7 +4,7 @@ import { ACLToken } from '../../model/acl/acl.ts';
 import { DCSpecificRequest } from '../../model/blocks.ts';
 import { Callables } from '../../model/catalog/callable.ts';
 import * as people from '../../model/people/rpc.ts';
-import { bool, str, struct } from '../../wire/msgpack/schema.ts';
+import { bool } from '../../wire/msgpack/schema.ts';
 import { ONLY_READS, ROUTINE_READ } from '../effect.ts';
 import type { RpcMethod } from '../method.ts';
 import { NOTHING } from '../needs.ts';
@@ -89,13 +89,13 @@ export const PEOPLE_REMOVE: RpcMethod<people.RemovePersonRequest, people.Removed
   needs: { rights: () => [['acl:write']] },
 };
 
-/** Whether the datacenter has any login or invitation. A leader asks it for a caller whose token is local. */
-export const PEOPLE_PRESENT: RpcMethod<{ readonly Datacenter: string }, boolean> = {
+/** Whether `People.Remove` would find anybody. A leader asks it for a caller whose token is local. */
+export const PEOPLE_PRESENT: RpcMethod<people.RemovePersonRequest, boolean> = {
   name: 'People.Present',
-  request: struct({ Datacenter: str }),
+  request: people.RemovePersonRequest,
   reply: bool,
   effect: ROUTINE_READ,
   sinceProtocol: 2,
-  needs: NOTHING,
+  needs: { rights: () => [['acl:read']] },
   routing: { to: 'leader', access: 'read' },
 };

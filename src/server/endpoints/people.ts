@@ -10,7 +10,11 @@ import { type ACLToken, ACLTokenBatchDeleteRequest } from '../../model/acl/acl.t
 import { identityUri } from '../../model/ca/identity.ts';
 import { intentionsDefault } from '../../model/intention/default.ts';
 import { type ACLPerson, callerNameOf } from '../../model/people/person.ts';
-import type { ListedPerson, RemovedPerson, RemovePersonRequest } from '../../model/people/rpc.ts';
+import {
+  type ListedPerson,
+  type RemovedPerson,
+  RemovePersonRequest,
+} from '../../model/people/rpc.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { RpcError, type ServedMethod, serve } from '../../rpc/method.ts';
 import * as method from '../../rpc/methods/people.ts';
@@ -24,6 +28,7 @@ import { within } from '../../world/within.ts';
 import { CLOCK_TOLERANCE_MS } from '../autopilot/better-leader.ts';
 import { readAgreedNow } from '../autopilot/clock-check.ts';
 import { serveWrite } from '../history/authors.ts';
+import type { JoinDeps } from '../joining/host.ts';
 import { type CallableDeps, listPersonCallables } from '../people/callable.ts';
 import { personSigner } from '../people/certificates.ts';
 import {
@@ -50,7 +55,8 @@ import { answerRightsRead, viewOfRights } from './rights-read.ts';
 
 type PeopleDeps = CaDeps &
   CallableDeps &
-  Needs<'acls' | 'intentionPolicy' | 'clockCheck' | 'datacenters' | 'rpc'>;
+  Needs<'acls' | 'intentionPolicy' | 'clockCheck' | 'datacenters' | 'rpc'> &
+  Pick<JoinDeps, 'inviting'>;
 
 const ANSWER_LIMIT_MS = 5 * SECOND_MS;
 const CONSISTENT = { AllowStale: false, RequireConsistent: true };
@@ -116,12 +122,13 @@ export function peopleEndpoints(deps: PeopleDeps): readonly ServedMethod[] {
       // Callers may remove themselves.
       const isLocal = tokenBySecret(deps.store.view(), request.Token).result?.Local;
       const removed = await oneAtATime(() => removePerson(deps, request));
-      return { ...removed, EmptyDatacenters: isLocal ? await listEmptyDatacenters(deps) : [] };
+      const EmptyDatacenters = isLocal ? await listEmptyDatacenters(deps, request.Name) : [];
+      return { ...removed, EmptyDatacenters };
     }),
-    serve(method.PEOPLE_PRESENT, async () => {
+    serve(method.PEOPLE_PRESENT, async ({ Name }) => {
       await readable(deps, CONSISTENT);
-      const view = deps.store.view();
-      return !listLogins(deps, view).next().done || listUnusedInvitations(view).length > 0;
+      const { sessions, invited } = findPerson(deps, Name);
+      return sessions.length + invited.length > 0;
     }),
   ];
 }
@@ -179,7 +186,7 @@ function* listLogins({ replication }: PeopleDeps, reader: StoreReader) {
  * A name without its kind means the person and the guest of that name, in any letter case. Records of calls
  * add `@DATACENTER` to a name.
  */
-async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
+function findPerson(deps: PeopleDeps, Name: string) {
   const view = deps.store.view();
   const isMeant = (person: Pick<ACLPerson, 'Name' | 'Method'>): boolean =>
     [person.Name, callerNameOf(person), `${callerNameOf(person)}@${deps.datacenter}`].some(
@@ -187,6 +194,11 @@ async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
     );
   const sessions = [...listLogins(deps, view)].filter(({ Person }) => isMeant(Person));
   const invited = listUnusedInvitations(view).filter((one) => isMeant(personOfInvitation(one)));
+  return { sessions, invited };
+}
+
+async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
+  const { sessions, invited } = findPerson(deps, Name);
   if (sessions.length > 0) {
     const TokenIDs = sessions.map(({ AccessorID }) => AccessorID);
     await deps.raftApply(COMMAND_TYPES.ACLTokenDelete, ACLTokenBatchDeleteRequest, { TokenIDs });
@@ -200,13 +212,20 @@ async function removePerson(deps: PeopleDeps, { Name }: RemovePersonRequest) {
   };
 }
 
-async function listEmptyDatacenters(deps: PeopleDeps): Promise<string[]> {
+/** Only servers of `start` have a token with which to ask. */
+async function listEmptyDatacenters(deps: PeopleDeps, Name: string): Promise<string[]> {
+  const Token = deps.inviting?.replicationToken();
+  if (!Token) return [];
   const others = deps.datacenters().filter((name) => name !== deps.datacenter);
   const isEmpty = (Datacenter: string): Promise<boolean> =>
     within(deps.clock, ANSWER_LIMIT_MS, (signal) =>
-      deps.rpc.call(method.PEOPLE_PRESENT, { Datacenter }, signal),
+      deps.rpc.call(
+        method.PEOPLE_PRESENT,
+        RemovePersonRequest.of({ Datacenter, Name, Token }),
+        signal,
+      ),
     ).then(
-      (hasPeople) => !hasPeople,
+      (isPresent) => !isPresent,
       // Nobody logs in at a datacenter that does not know people.
       (error: unknown) => isUnknownMethod(textOf(error)),
     );

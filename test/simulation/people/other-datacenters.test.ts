@@ -38,7 +38,7 @@ test('a guest does not get the rights of the anonymous token', LONG, async () =>
   expect((await laptop.run('catalog services -datacenter=all')).text).not.toContain('mesh-gateway');
 });
 
-test('an operator with such a session removes people where nobody else has any', LONG, async () => {
+test('an operator with such a session removes those who are nowhere else', LONG, async () => {
   const people = await PeopleScene.start(1);
   const { scene, fleet } = people;
   const west = await scene.add(scene.host('west-1', 'gateway'), 'kind=datacenter&name=west');
@@ -55,6 +55,8 @@ test('an operator with such a session removes people where nobody else has any',
   await scene.json(west, 'PUT', '/v1/acl/binding-rule', rule);
   const BearerToken = signBearerToken('bob', [], west.host.world.clock.now());
   await scene.json(west, 'POST', '/v1/acl/login', { AuthMethod: 'sso', BearerToken }, '');
+  await fleet.succeed('people invite -for=1h -allow=db carl');
+  expect(await operator.succeed('people remove carl')).toContain('Deleted 1 intention');
   await fleet.succeed('people invite -for=1h -allow=db bob');
   expect(await operator.run('people remove bob')).toEqual({
     exit: 1,
