@@ -29,6 +29,7 @@ export function describePlan(
   const sections = {
     Calls: [
       ...describeEffect(effect, { linesMax: Number.POSITIVE_INFINITY }),
+      ...describeSuspensions(plan),
       ...describeDeviceEffect(plan.devices),
       ...usage,
       ...new Set(
@@ -60,6 +61,18 @@ export function describePlan(
       ? 'The hub is as the file says.'
       : 'Only the record of what the file owns changes.',
   ];
+}
+
+/** Leaves out the sites that the lines about the hub's services name already. */
+function describeSuspensions({ suspensions, effect }: FleetPlan): readonly string[] {
+  const named = new Set([...effect.gains, ...effect.losses].map(({ caller }) => caller.Peer));
+  return suspensions
+    .filter(({ site }) => !named.has(site))
+    .map(({ site, begins }) =>
+      begins
+        ? `${site} is suspended, and loses its calls to other places.`
+        : `${site} is no longer suspended, and gains what other places allow it.`,
+    );
 }
 
 function describePorts({ name, added, removed }: ObjectChange): readonly string[] {

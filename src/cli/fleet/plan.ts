@@ -71,6 +71,8 @@ export interface FleetPlan {
   readonly adopted: readonly ObjectChange[];
   readonly effect: AccessEffect;
   readonly lost: LostCalls;
+  /** The joined sites whose suspension begins or ends. `effect` lacks their calls to other places. */
+  readonly suspensions: readonly { readonly site: string; readonly begins: boolean }[];
   readonly devices: DeviceEffect;
   /** The sites that leave the file before they have joined. Their open invitations are revoked. */
   readonly uninvited: readonly string[];
@@ -136,6 +138,9 @@ export function planFleet(source: FleetSource, live: LiveFleet): FleetPlan {
     adopted,
     effect,
     lost: findLostCalls(present, planned),
+    suspensions: [...new Set(present.Suspended).symmetricDifference(new Set(planned.Suspended))]
+      .filter((site) => live.joined.has(site))
+      .map((site) => ({ site, begins: planned.Suspended.includes(site) })),
     devices: compareDevices(fleet, live),
     uninvited: previous.Sites.filter((site) => !fleet.sites.has(site) && live.invited.has(site)),
     conflicts: [

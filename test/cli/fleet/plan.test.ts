@@ -201,3 +201,12 @@ test.each([
     expect.stringContaining(words),
   ]);
 });
+
+test('the plan names a suspension that changes only the calls to other places', () => {
+  const file = (list: string) =>
+    read(`hub = "hq"\ngroup "shops" {\n sites = ["shop-1"]\n suspended = [${list}]\n}`);
+  const planBetween = (before: string, after: string) =>
+    describePlan(planFleet(file(after), buildAppliedHub(file(before))), []).join('\n');
+  expect(planBetween('', '"shop-1"')).toContain('shop-1 is suspended');
+  expect(planBetween('"shop-1"', '')).toContain('shop-1 is no longer suspended');
+});
