@@ -5,7 +5,7 @@ import { PLACE_KINDS } from '../../../src/model/federation/place-kinds.ts';
 import type { WayToWithdraw } from '../../../src/model/rights.ts';
 import type { Node } from '../everything/node.ts';
 import { addDatacenter } from '../everything/operations/join.ts';
-import { answerOf, insist, type Line } from '../everything/operator.ts';
+import { answerOf, attempt, insist, type Line } from '../everything/operator.ts';
 import { Violation } from '../everything/scene.ts';
 import { byPerson } from './people.ts';
 import {
@@ -37,8 +37,19 @@ export interface Grant {
 type Way = (setting: Setting) => Promise<Grant | undefined>;
 
 export const WAYS: Readonly<Record<WayToWithdraw, Way>> = {
-  'intention-delete': (setting) => byIntention(setting, ['intention delete']),
-  'intention-deny': (setting) => byIntention(setting, ['intention create', '-replace', '-deny']),
+  'intention-delete': async (setting) => {
+    const { scene, to } = setting;
+    const grant = await twoCallers(setting);
+    const [caller, { name }] = [callerAt(setting, grant.holder.name), grant.holder.service];
+    const withdraw = async () => {
+      // A misspelled deletion must fail, or do what was meant.
+      const line = ['intention delete', '-if-exists', caller, name.toUpperCase()] as const;
+      const slip = await attempt(scene, to, line);
+      return slip.exit === 0 ? slip : insist(scene, to, ['intention delete', caller, name]);
+    };
+    return { ...grant, withdraw };
+  },
+  'intention-deny': async (setting) => denying(setting, await twoCallers(setting)),
   'fleet-edit': (setting) => byFleetFile(setting, 'edit'),
   'intention-expire': async (setting) => {
     const grant = await twoCallers(setting);
@@ -87,7 +98,18 @@ export const WAYS: Readonly<Record<WayToWithdraw, Way>> = {
     return { holder, neighbours: [], withdraw: () => insist(setting.scene, setting.server, line) };
   },
   'permit-remove-caller': (setting) => byCallersHost(setting, permitRemoval),
-  'permit-remove-service': (setting) => byServicesHost(setting, permitRemoval),
+  'permit-remove-service': async (setting) => {
+    const grant = await byServicesHost(setting, permitRemoval);
+    const { node, name } = grant.holder.service;
+    const withdraw = async () => {
+      const outcome = await grant.withdraw();
+      // The next holder of the name must not get the callers of the former one.
+      await setting.scene.stage.pause(5 * SECOND_MS);
+      await insist(setting.scene, setting.to, ['permit', node.name, name]);
+      return outcome;
+    };
+    return { ...grant, withdraw };
+  },
   'expel-caller': (setting) => byCallersHost(setting, expulsion),
   'expel-service': (setting) => byServicesHost(setting, expulsion),
   'place-remove': byPlace,
@@ -128,12 +150,6 @@ async function callersOf(setting: Setting, names: readonly [string, string], ser
 async function twoCallers(setting: Setting) {
   const names = newNames(setting);
   return callersOf(setting, names, await exposeFor(setting, names));
-}
-
-async function byIntention(setting: Setting, line: Line): Promise<Grant> {
-  const grant = await twoCallers(setting);
-  const pair = [callerAt(setting, grant.holder.name), grant.holder.service.name];
-  return { ...grant, withdraw: () => insist(setting.scene, setting.to, [...line, ...pair]) };
 }
 
 function denying(setting: Setting, grant: Omit<Grant, 'withdraw'>): Grant {
@@ -296,6 +312,8 @@ async function bySuccessor(setting: Setting): Promise<Grant | undefined> {
   const from = await addDatacenter(scene, kind);
   const former = { ...setting, from, desk: firstServer(from) };
   const { holder } = await twoCallers(former);
+  const prefix = sharedPrefix(holder);
+  await insist(scene, setting.to, ['kv share', '-allow-empty', prefix, from.name]);
   const withdraw = async () => {
     const keeping = kind === 'site' ? ['-replace'] : [];
     await insist(scene, scene.primary, ['federation remove', '-yes', ...keeping, from.name]);
@@ -306,6 +324,8 @@ async function bySuccessor(setting: Setting): Promise<Grant | undefined> {
       (await call.works()) ? undefined : 'it fails',
     );
     if (kind === 'site') return;
+    if ((await insist(scene, setting.to, ['kv shares'])).stdout.includes(prefix))
+      throw new Violation(`the new ${from.name} gets the share of the former one`);
     // The removed servers still have connections, on which their name is now valid again.
     const path = `/v1/catalog/nodes?dc=${scene.primary.name}`;
     const { status } = await former.desk.host.request({ token: from.token, method: 'GET', path });
