@@ -5,7 +5,7 @@
  */
 
 import { ANONYMOUS_ACCESSOR } from '../../src/acl/builtin.ts';
-import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../src/acl/errors.ts';
+import { namesUnknownToken, PERMISSION_DENIED } from '../../src/acl/errors.ts';
 import type { Obstacle } from '../../src/agent/local/definitions.ts';
 import { textOf } from '../../src/base/errors/text.ts';
 import { ACLTokenGetRequest } from '../../src/model/acl/rpc.ts';
@@ -16,7 +16,7 @@ import type { Log, LogFields } from '../../src/world/log/log.ts';
 /** Whether a server refused a call because of missing rights. */
 export function isBlocked(error: unknown): boolean {
   const text = textOf(error);
-  return text.includes(PERMISSION_DENIED) || text.includes(ACL_NOT_FOUND);
+  return text.includes(PERMISSION_DENIED) || namesUnknownToken(text);
 }
 
 export interface BlockedCallsDeps {

@@ -8,7 +8,7 @@ import { fromCallback, fromPromise } from 'xstate';
 import { ownSidecarsMachine } from '../../machines/mesh/own-sidecars.ts';
 import type { Message } from '../../machines/messages.ts';
 import type { ChildSpec } from '../../machines/supervisor.types.ts';
-import { ACL_NOT_FOUND } from '../../src/acl/errors.ts';
+import { namesUnknownToken } from '../../src/acl/errors.ts';
 import type { LocalView } from '../../src/agent/local/definitions.ts';
 import { type OwnApi, ownApiClient } from '../../src/api/http/own-api.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -272,7 +272,7 @@ class SidecarPool {
       return await ownApiClient(this.#api, token).expectOk(asked);
     } catch (error) {
       if (over.signal.aborted && !request.signal?.aborted) return this.#ask(running, request);
-      if (token === '' || !textOf(error).includes(ACL_NOT_FOUND)) throw error;
+      if (token === '' || !namesUnknownToken(textOf(error))) throw error;
       const renewed = running.token === token ? await this.#renewal(running) : undefined;
       if (running.token !== token) return this.#ask(running, request);
       // One of two datacenters lags. That is no refusal, after which the sidecar would forget its instances.
@@ -289,7 +289,7 @@ class SidecarPool {
       const { ID: id, As: service } = running.sidecar;
       const renewed = this.#renew(running).catch((error: unknown) => {
         // A rotation may delete the new token before the catalog has taken its registration.
-        if (!textOf(error).includes(ACL_NOT_FOUND)) throw error;
+        if (!namesUnknownToken(textOf(error))) throw error;
         return this.#renew(running);
       });
       const done = renewed.catch((error: unknown): undefined => {

@@ -5,7 +5,7 @@
  */
 
 import type { AgentTokens } from '../../src/acl/agent-tokens.ts';
-import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../src/acl/errors.ts';
+import { namesUnknownToken, PERMISSION_DENIED } from '../../src/acl/errors.ts';
 import type { HttpAcls } from '../../src/api/http/acls.ts';
 import type { LocalServices } from '../../src/api/http/local-services.ts';
 import { textOf } from '../../src/base/errors/text.ts';
@@ -67,7 +67,7 @@ export async function findProxyRefusal(
 /** For a token whose resolution has failed with this error. */
 export function unresolvedRefusal(error: unknown): StreamRefusal {
   const text = textOf(error);
-  if (text.includes(ACL_NOT_FOUND)) {
+  if (namesUnknownToken(text)) {
     return { code: 'Unauthenticated', text: `unauthenticated: ${text}`, isDefinite: true };
   }
   return text.includes(PERMISSION_DENIED)

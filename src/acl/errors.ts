@@ -8,6 +8,11 @@ export const ACL_NOT_FOUND = 'ACL not found';
 export const ROOT_ACL = 'Cannot resolve root ACL';
 export const ACL_DISABLED = 'ACL support disabled';
 
+/** Whether an error says that the token is unknown. Consul's RPC has only this text for that. */
+export function namesUnknownToken(text: string): boolean {
+  return text.includes(ACL_NOT_FOUND);
+}
+
 /** Whether an error says that a server has refused the token. Each RPC hop may have added a prefix. */
 export function isRefusal(text: string): boolean {
   return /Permission denied|ACL not found|keyring denied (by|due to) ACLs/.test(text);

@@ -288,6 +288,10 @@ interface Seen {
   readonly writes: WriteOutcome;
 }
 
+export function isForbidden(error: unknown): boolean {
+  return error instanceof UnexpectedStatusError && error.status === FORBIDDEN;
+}
+
 /** Settings of the agent and a used peering token also give status 403, and no ACL token helps then. */
 function blamesToken({ status, body }: HttpAnswer | UnexpectedStatusError): boolean {
   return status === FORBIDDEN && (body.length === 0 || isRefusal(body.toString()));

@@ -5,7 +5,7 @@
  * and dials as a sidecar does. It opens no port and registers nothing, so a kill leaves nothing behind.
  */
 
-import { ACL_NOT_FOUND } from '../acl/errors.ts';
+import { namesUnknownToken } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import { printable } from '../base/text/printable.ts';
 import { SECOND_MS } from '../base/time.ts';
@@ -128,7 +128,7 @@ async function open(world: CallWorld, api: AgentApi, call: StdioCall): Promise<O
   // The dialer sums up what has failed, so its own error may no longer name the token.
   const noting = <Answer>(token: string, answer: Promise<Answer>): Promise<Answer> =>
     answer.catch((error: unknown) => {
-      if (textOf(error).includes(ACL_NOT_FOUND)) {
+      if (namesUnknownToken(textOf(error))) {
         unknown = token === '' ? 'token of the command' : 'token of the call';
       }
       throw error;

@@ -1,6 +1,6 @@
 /** Calls that an agent makes itself: a request without a token gets the agent's token. */
 
-import { ACL_NOT_FOUND } from '../acl/errors.ts';
+import { namesUnknownToken } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import type { RpcCaller } from './method.ts';
 
@@ -14,8 +14,7 @@ export function callerAcrossTokens(rpc: RpcCaller, token: () => string): RpcCall
     call: (method, request, by) =>
       rpc.call(method, request, by).catch((error: unknown) => {
         const { Token = '' } = (request ?? {}) as { readonly Token?: string };
-        if (Token === '' || Token === token() || !textOf(error).includes(ACL_NOT_FOUND))
-          throw error;
+        if (Token === '' || Token === token() || !namesUnknownToken(textOf(error))) throw error;
         return rpc.call(method, { ...request, Token: token() }, by);
       }),
   };

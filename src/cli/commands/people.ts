@@ -1,6 +1,5 @@
 /** `people`: who is logged in, and the commands that admit a guest and remove anybody. */
 
-import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { parseGoDurationMs } from '../../base/go/duration.ts';
 import { commandLine, inSentence, mobius } from '../../base/shell/command.ts';
@@ -12,7 +11,7 @@ import { bareName, describeLogin, GROUP, GUEST, PERSON } from '../../model/peopl
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import type { Schemas } from '../../wire/http/api-types.ts';
 import type { Disk } from '../../world/world.ts';
-import { AGENT_FLAGS, type AgentApi, withAgentApi } from '../agent-api.ts';
+import { AGENT_FLAGS, type AgentApi, isForbidden, withAgentApi } from '../agent-api.ts';
 import {
   ALL_DATACENTERS_FLAGS,
   isEmpty,
@@ -221,7 +220,7 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
   const empty = results.flatMap((one) =>
     one.status === 'fulfilled' ? (one.value.EmptyDatacenters ?? []) : [],
   );
-  const failures: string[] = [];
+  const failures: { readonly dc: string; readonly error: unknown }[] = [];
   const guests: { readonly hub: string; readonly caller: string }[] = [];
   const answered: string[] = [];
   let isRemoved = false;
@@ -229,8 +228,8 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     const dc = datacenters[at] ?? '';
     if (result.status === 'rejected') {
       // Nobody logs in at a datacenter that does not know people.
-      const reason = textOf(result.reason);
-      if (!isUnknownMethod(reason) && !empty.includes(dc)) failures.push(`${dc}: ${reason}`);
+      const error: unknown = result.reason;
+      if (!isUnknownMethod(textOf(error)) && !empty.includes(dc)) failures.push({ dc, error });
       continue;
     }
     const { Callers, Sessions, Invitations } = result.value;
@@ -267,11 +266,12 @@ async function remove(api: AgentApi, flags: Flags, terminal: Terminal): Promise<
     terminal.err(warning);
   }
   if (failures.length > 0) {
-    const how = failures.some((one) => one.includes(PERMISSION_DENIED))
+    const lines = failures.map(({ dc, error }) => `${dc}: ${textOf(error)}`);
+    const how = failures.some(({ error }) => isForbidden(error))
       ? 'with a token that is valid there, and has acl = "write"'
       : 'when they answer';
     throw new CommandError(
-      `${printable(name)} may still be logged in at these datacenters. Repeat this ${how}:\n${failures.join('\n')}`,
+      `${printable(name)} may still be logged in at these datacenters. Repeat this ${how}:\n${lines.join('\n')}`,
     );
   }
   if (isRemoved) return CHANGED;

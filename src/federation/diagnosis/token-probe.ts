@@ -2,7 +2,7 @@
 
 import type { Authorizer } from '../../acl/authorizer.ts';
 import { ANONYMOUS_SECRET } from '../../acl/builtin.ts';
-import { ACL_DISABLED, ACL_NOT_FOUND } from '../../acl/errors.ts';
+import { ACL_DISABLED, namesUnknownToken } from '../../acl/errors.ts';
 import { TokenError } from '../../acl/store-tokens.ts';
 import { textOf } from '../../base/errors/text.ts';
 import type { Survey } from '../../model/federation/federation-explain.ts';
@@ -51,7 +51,7 @@ export async function probeToken(
   if (settings.secret === '') return { PrimaryAcls, Token: 'unset' };
   // Resolving also refuses a token when a call fails. Only the primary's answer shows that it is unknown.
   const confirmUnknown = (): Observed => {
-    if (failure !== undefined && !textOf(failure).includes(ACL_NOT_FOUND)) throw failure;
+    if (failure !== undefined && !namesUnknownToken(textOf(failure))) throw failure;
     return { PrimaryAcls, Token: 'unknown' };
   };
   if (token === null) return confirmUnknown();

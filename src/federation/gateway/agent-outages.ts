@@ -4,7 +4,7 @@
  * which is not worth a warning.
  */
 
-import { ACL_NOT_FOUND } from '../../acl/errors.ts';
+import { namesUnknownToken } from '../../acl/errors.ts';
 import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { GatewayTrouble } from '../../wire/wanfed/inquiry.ts';
 import type { Log } from '../../world/log/log.ts';
@@ -23,7 +23,7 @@ const BY_PRECISION = ['token-unknown', 'token-denied', 'no-servers', 'agent-away
 function troubleOf(error: unknown): GatewayTrouble {
   if (error instanceof NoServersError) return 'no-servers';
   if (!(error instanceof UnexpectedStatusError) || error.status !== 403) return 'agent-away';
-  return error.body.includes(ACL_NOT_FOUND) ? 'token-unknown' : 'token-denied';
+  return namesUnknownToken(error.body) ? 'token-unknown' : 'token-denied';
 }
 
 export class AgentOutages {

@@ -3,7 +3,7 @@
  * the status of that datacenter, and those into the status of the federation.
  */
 
-import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
+import { namesUnknownToken, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
 import { counted } from '../../base/text/counted.ts';
 import { HEALTH_WARNING } from '../../model/catalog/health-check.ts';
@@ -219,7 +219,7 @@ function cutFinding(
 function noReport({ datacenter: from }: StatusSources, datacenter: string, error: string): Finding {
   const token = error.includes(PERMISSION_DENIED)
     ? 'weak'
-    : error.includes(ACL_NOT_FOUND)
+    : namesUnknownToken(error)
       ? 'unknown'
       : 'fine';
   return finding('warning', fault('report.missing', { datacenter, from, error, token }));

@@ -5,7 +5,7 @@
 
 import { type Authorizer, PolicyAuthorizer } from '../../acl/authorizer.ts';
 import { ANONYMOUS_SECRET } from '../../acl/builtin.ts';
-import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
+import { ACL_NOT_FOUND, namesUnknownToken, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { isExpired } from '../../acl/expiry.ts';
 import { RulesError } from '../../acl/parse.ts';
 import { refuseRootNames, TokenError } from '../../acl/store-tokens.ts';
@@ -130,7 +130,7 @@ export class RemoteTokens {
         // The servers have answered, so `down_policy` must not decide: the rules may deny something.
         if (error instanceof RulesError) throw new TokenError(text, { cause: error });
         // The cached links are outdated, or the token was deleted.
-        const isOld = text.endsWith(PERMISSION_DENIED) || text.includes(ACL_NOT_FOUND);
+        const isOld = text.endsWith(PERMISSION_DENIED) || namesUnknownToken(text);
         if (!isOld || read === READS_MAX) throw error;
         before = undefined;
       }
@@ -242,7 +242,7 @@ async function linked<Request extends QueryOptions, Reply>(
   try {
     return await rpc.call(method, request);
   } catch (error) {
-    if (!textOf(error).includes(ACL_NOT_FOUND)) throw error;
+    if (!namesUnknownToken(textOf(error))) throw error;
     return rpc.call(method, { ...request, AllowStale: false });
   }
 }
@@ -282,7 +282,7 @@ type TokenAnswer = Pick<ACLTokenResponse, 'Token' | 'SourceDatacenter' | 'KnownL
 /** A follower may not have a new token yet, so only the leader can say that there is none. */
 async function latestToken(rpc: RpcCaller, request: ACLTokenGetRequest): Promise<TokenAnswer> {
   const stale = await rpc.call(ACL_TOKEN_READ, request).catch((error: unknown): TokenAnswer => {
-    if (!textOf(error).includes(ACL_NOT_FOUND)) throw error;
+    if (!namesUnknownToken(textOf(error))) throw error;
     return { Token: null, SourceDatacenter: request.Datacenter, KnownLeader: true };
   });
   if (stale.Token !== null || !stale.KnownLeader) return stale;

@@ -5,7 +5,7 @@
  * begins, unless that datacenter will fetch the keys by itself.
  */
 
-import { ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
+import { namesUnknownToken, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { decodeGoBase64 } from '../../base/go/base64.ts';
 import { inSentence, mobius } from '../../base/shell/command.ts';
@@ -90,7 +90,7 @@ async function askDatacenter(
     return (await deps.rpc.call(KEYRING_OPERATION_THERE, there, signal)).Responses ?? [];
   } catch (cause) {
     const text = textOf(cause);
-    const refused = text.includes(PERMISSION_DENIED) || text.includes(ACL_NOT_FOUND);
+    const refused = text.includes(PERMISSION_DENIED) || namesUnknownToken(text);
     if (request.Operation === 'list' ? refused : refused || !catchesUp(deps, Datacenter)) {
       const made = `. The change was made in ${deps.datacenter} and in all that answered: repeat it`;
       const whole = `${text} (datacenter ${Datacenter})${made}`;

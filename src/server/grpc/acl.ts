@@ -3,7 +3,7 @@
  * where servers of Consul forward these calls. The RPC methods find the datacenter and its leader.
  */
 
-import { ACL_DISABLED, ACL_NOT_FOUND, PERMISSION_DENIED } from '../../acl/errors.ts';
+import { ACL_DISABLED, namesUnknownToken, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { ACLLoginRequest, ACLLogoutRequest } from '../../model/acl/rpc.ts';
 import {
@@ -54,7 +54,7 @@ export function aclService({ rpc, datacenter }: Needs<'rpc' | 'datacenter'>): Gr
       Datacenter: asked.datacenter || datacenter,
     });
     const token = await rpc.call(ACL_LOGIN, request, directCaller(call)).catch((cause: unknown) => {
-      if (!textOf(cause).includes(ACL_NOT_FOUND)) throw withCode(cause, 'Unauthenticated');
+      if (!namesUnknownToken(textOf(cause))) throw withCode(cause, 'Unauthenticated');
       const name = JSON.stringify(asked.authMethod);
       throw new GrpcError('InvalidArgument', `auth method ${name} not found`, { cause });
     });
@@ -66,7 +66,7 @@ export function aclService({ rpc, datacenter }: Needs<'rpc' | 'datacenter'>): Gr
     const request = ACLLogoutRequest.of({ Token: asked.token, Datacenter });
     await rpc.call(ACL_LOGOUT, request, directCaller(call)).catch((cause: unknown) => {
       // The controller on Kubernetes deletes the tokens of a pod too, and may have been first.
-      if (!textOf(cause).includes(ACL_NOT_FOUND)) throw withCode(cause, 'Internal');
+      if (!namesUnknownToken(textOf(cause))) throw withCode(cause, 'Internal');
     });
     return {};
   });

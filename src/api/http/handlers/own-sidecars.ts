@@ -1,6 +1,6 @@
 /** `/v1/agent/expose`, `/v1/agent/reach`: the sidecars that the agent runs itself. */
 
-import { ACL_NOT_FOUND } from '../../../acl/errors.ts';
+import { namesUnknownToken } from '../../../acl/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
@@ -415,7 +415,7 @@ async function isUnknownToken({ acls }: HttpContext, secret: string): Promise<bo
     await acls?.resolve(secret);
     return false;
   } catch (error) {
-    return textOf(error).includes(ACL_NOT_FOUND);
+    return namesUnknownToken(textOf(error));
   }
 }
 
