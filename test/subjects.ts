@@ -140,11 +140,11 @@ const TABLE = {
       api/http/cache-rights api/http/lasting-rights api/http/local-guard api/http/rights agent/acls
       agent/own-tokens model/rights simulation/access/ simulation/withdrawals/
       model/withdrawals/ federation/withdrawals/ server/withdrawals/ model/people/ server/people/
-      simulation/people/ server/logins/ cli/login/
+      simulation/people/ server/stuck-store server/logins/ cli/login/
       federation/laptops/ mesh/laptop/ laptop/ cli/laptop/ simulation/laptops/ api/http/people-port/
       federation/gateway/people interop/mesh/laptop
       interop/consul/acl- interop/clients/acl- interop/mesh/many-withdrawn interop/mesh/held-calls`,
-    names: `acl guest-access laptops people-line holder-review initial-acls ledger-exchange login-recheck oidc expiry people stuck-store tokens-by-hand`,
+    names: `acl guest-access laptops people-line holder-review initial-acls ledger-exchange login-recheck oidc expiry people tokens-by-hand`,
     also: `simulation/rotation/lifetimes simulation/everything/rights.test.ts`,
     sample: 'simulation/access/acl-tokens',
   },
