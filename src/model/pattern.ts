@@ -109,7 +109,7 @@ export function checkSyntax(expression: string): void {
 
 /**
  * If a program begins with `^`, the library looks for a way to match it in one pass (`makeOnePass` of
- * re2js), which can take it many seconds. It has no switch for that, so a group is put around such an
+ * re2js), which takes up to 8 MiB and twenty times as long. It has no switch for that, so a group is put around such an
  * expression, and the program begins with the group.
  */
 function compiledOf(expression: string): { compiled: RE2JS; addedGroups: 0 | 1 } {

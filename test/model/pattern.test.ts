@@ -86,6 +86,15 @@ test('compiles an anchored row of optional characters as quickly as any other', 
   }
 });
 
+test('keeps no tables for an anchored expression', () => {
+  const row = Array.from({ length: 30 }, (_, at) => `${String.fromCodePoint(0x4e00 + 2 * at)}?`);
+  collectGarbage();
+  const before = process.memoryUsage().arrayBuffers;
+  const kept = row.slice(0, 10).map((_, at) => compilePattern(`^${row.slice(at).join('')}\\PL$`));
+  collectGarbage();
+  expect((process.memoryUsage().arrayBuffers - before) / kept.length).toBeLessThan(50_000);
+});
+
 test('gives an anchored expression the groups, size and errors that the library gives it', async () => {
   const piece = fc.constantFrom(
     ...['^', '\\A', '$', 'a', 'b', '(a)', '(b*)', '|', '?', '*', '(', ')', '(?i)', '[^b]'],
