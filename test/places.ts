@@ -41,11 +41,19 @@ export const SECOND_QUEUE = `
   federation/day-two federation/fault-table federation/federation-status federation/members`;
 
 /**
- * The simulations that `.ci/run` has no time for: they play whole days, or large sizes.
+ * The simulations that `.ci/run` has no time for: they play whole days, large sizes or long tables of cases.
  * `npm run test:changed` still plays them for a change of their subject.
  */
 export const SLOW_SIMULATIONS = `
-  backups/damaged-files consensus/data-comparison consensus/refused-registrations
-  diagnosis/large-status events/replay everything/rights federation/hub-moves federation/new-address
-  idle/bad-days idle/disk idle/full-disk idle/new-address idle/site idle/spoke people/oidc-sessions
-  sites/line-bytes sites/quiet-calls tunnels/spoke-copies`;
+  backups/damaged-files backups/keepers backups/repeated-restore backups/restores catalog/relay
+  commands/doubtful-lines consensus/data-comparison consensus/lost-majority
+  consensus/refused-registrations consensus/rolling-restarts diagnosis/explain diagnosis/hosts-off
+  diagnosis/large-status diagnosis/running-hosts diagnosis/status-table events/replay
+  everything/rights federation/hub-moves federation/invited-federation federation/links
+  federation/new-address federation/whole-federation idle/bad-days idle/disk idle/full-disk
+  idle/new-address idle/site idle/spoke limits/worst-values mesh/call-records mesh/shared/failures
+  mesh/shared/instances mesh/shared/round-trips mesh/wrong-clocks people/oidc-sessions
+  recorder/federation rotation/renewals sites/absent-hosts sites/decisions sites/devices
+  sites/failing-paths sites/fleet. sites/full-line sites/going-back sites/group-restarts
+  sites/line-bytes sites/looking-in sites/other-datacenters sites/owned-grants sites/quiet-calls
+  sites/tunnels tunnels/dial-out tunnels/lanes tunnels/spoke-copies tunnels/tunnels`;
