@@ -214,6 +214,13 @@ function contended(kind: string, name: string): RpcError {
   return new RpcError(`others keep changing the config entry ${kind}/${name}: try again`);
 }
 
+/** The stored intentions for exactly this spelling of the service. */
+export async function readSources(entries: Entries, service: string) {
+  const row = await entries.read(INTENTIONS, service, 'copy');
+  if (describeOtherSpelling(row, service) !== null) return [];
+  return intentionsIn(row, service).Sources ?? [];
+}
+
 function intentionsIn(row: ConfigEntryRow | null, service: string): ServiceIntentions {
   const refusal = describeOtherSpelling(row, service);
   if (refusal !== null) throw new RpcError(refusal);

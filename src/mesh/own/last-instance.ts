@@ -2,15 +2,15 @@
 
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
-import { disownCallers, entriesAt } from '../../federation/sites/peer-callers.ts';
+import { disownCallers, entriesAt, readSources } from '../../federation/sites/peer-callers.ts';
 import { type HostUse, hostUseDescription } from '../../model/acl/host-access.ts';
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
-import { callerOf, callerText } from '../../model/intention/caller.ts';
+import { callerText } from '../../model/intention/caller.ts';
 import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
 import { HOST_DISOWN, HOST_KEEPERS } from '../../rpc/methods/permits.ts';
 import { within } from '../../world/within.ts';
-import { type Host, intentionsTo, type SidecarCaller } from './access.ts';
+import type { Host, SidecarCaller } from './access.ts';
 
 /** A datacenter that takes longer counts as one that may have an instance. */
 const LOOK_MS = 3 * SECOND_MS;
@@ -34,11 +34,13 @@ export async function endOwnedCallers(
 ): Promise<EndedCallers> {
   const { Datacenter: datacenter, Node: node, Service: service } = Use;
   try {
-    const all = (await intentionsTo(host, sidecarToken, service)).filter(
-      ({ DestinationName }) => DestinationName === service,
+    // A match would lack the intentions that a server has withdrawn only in memory, and they would stay stored.
+    const all = await readSources(
+      entriesAt(host.rpc, host.agent.own.datacenter, sidecarToken),
+      service,
     );
     const findOwned = (owner: string) => all.filter((one) => listOwners(one).includes(owner));
-    const ofCommands = findOwned(COMMAND_OWNER).map((one) => callerText(callerOf(one)));
+    const ofCommands = findOwned(COMMAND_OWNER).map(callerText);
     const why =
       ofCommands.length > 0 ? await findOtherInstance(host, caller, Use, sidecarToken) : '';
     const Owners = [blockOwner(datacenter, node), ...(why === '' ? [COMMAND_OWNER] : [])].filter(
