@@ -8,7 +8,7 @@ import { HubDevicesQuery } from '../../src/model/withdrawals/hub-devices.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { WITHDRAWAL_DEVICES } from '../../src/rpc/methods/withdrawals.ts';
 import type { PeeringsView } from '../../src/server/peering/view.ts';
-import { listAmendments, listOpenDevices } from '../../src/server/withdrawals/unstored.ts';
+import { listAmendments, listDeviceGroups } from '../../src/server/withdrawals/unstored.ts';
 import type { RaftView } from '../../src/state/consensus.ts';
 import type { AmendedStore } from '../../src/state/store/amended-store.ts';
 import { onBeats } from '../../src/world/beats.ts';
@@ -56,7 +56,7 @@ export function createStuckStoreActor(deps: StuckStoreDeps): typeof stuckStoreMa
       }),
       ask: fromPromise(async ({ input, signal }) => {
         const view = rights.below.view();
-        const groups = [...new Set(listOpenDevices(view).flatMap((one) => one.groups))];
+        const groups = listDeviceGroups(view);
         const query = HubDevicesQuery.of({
           Datacenter: hubIn(view)?.name ?? '',
           Groups: groups,

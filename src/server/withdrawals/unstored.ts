@@ -8,7 +8,12 @@ import { hubIn } from '../../federation/sites/records.ts';
 import { splitMarks } from '../../federation/withdrawals/bars.ts';
 import { followedGroup, ORIGIN_META } from '../../model/catalog/own-sidecar.ts';
 import { decodedEntryBody } from '../../model/config-entry/decoded.ts';
-import { parseGroupList, portListKey } from '../../model/fleet/keys.ts';
+import {
+  findListedGroup,
+  GROUPS_PREFIX,
+  parseGroupList,
+  portListKey,
+} from '../../model/fleet/keys.ts';
 import { parseCaller } from '../../model/intention/caller.ts';
 import { ServiceIntentions } from '../../model/intention/intention.ts';
 import { listBlockOwners, removeOwners } from '../../model/intention/owners.ts';
@@ -18,7 +23,7 @@ import { ROWS } from '../../state/rows/table.ts';
 import type { Amendment } from '../../state/store/amended-store.ts';
 import { trustBundlesTable } from '../../state/store/later-tables.ts';
 import { SERVICE_INTENTIONS } from '../../state/store/read/intentions.ts';
-import { kvGet } from '../../state/store/read/kv.ts';
+import { kvGet, kvList } from '../../state/store/read/kv.ts';
 import { trustBundleByName } from '../../state/store/read/peering.ts';
 import { configEntry, systemMetadata } from '../../state/store/read/small-tables.ts';
 import { compoundKey, nameKey, type Table } from '../../state/store/table.ts';
@@ -54,7 +59,7 @@ export function readHubDevices(reader: StoreReader, site: string, groups: readon
  * At the site: the services that are open because the lists of groups name them, each with those groups. A host that is
  * off keeps its registrations, so one name can have several groups, or have become a service of the site's own.
  */
-export function listOpenDevices(reader: StoreReader) {
+function listOpenDevices(reader: StoreReader) {
   const sidecars = reader.rows(servicesTable.by.kind, compoundKey('connect-proxy', ''));
   const byService = Map.groupBy(sidecars, ({ service }) =>
     nameKey(service.Proxy.DestinationServiceName),
@@ -63,6 +68,16 @@ export function listOpenDevices(reader: StoreReader) {
     service,
     groups: rows.map((one) => followedGroup(one.service.Meta?.[ORIGIN_META] ?? '')),
   })).filter(({ groups }) => !groups.includes(''));
+}
+
+/** At the site: the groups of its open devices, and then those to which one may have moved. */
+export function listDeviceGroups(reader: StoreReader): readonly string[] {
+  const open = listOpenDevices(reader).flatMap(({ groups }) => groups);
+  if (open.length === 0) return [];
+  const stored = Array.from(kvList(reader, GROUPS_PREFIX).result).flatMap(
+    ({ Key }) => findListedGroup(Key) ?? [],
+  );
+  return [...new Set([...open, ...stored])].slice(0, GROUPS_MAX);
 }
 
 export interface HubAnswer {
@@ -90,15 +105,16 @@ function amendDevices(reader: StoreReader, site: string, answer: HubAnswer | und
     answer?.groups.includes(group)
       ? answer.told.Devices.filter(({ Group }) => Group === group)
       : readDevices(reader, group);
-  const open = listOpenDevices(reader);
-  const lists = new Map(
-    [...new Set(open.flatMap(({ groups }) => groups))].map((group) => [group, devicesOf(group)]),
-  );
-  return open.flatMap(({ service, groups }) => {
+  const lists = new Map(listDeviceGroups(reader).map((group) => [group, devicesOf(group)]));
+  return listOpenDevices(reader).flatMap(({ service, groups }) => {
     if (groups.some((group) => lists.get(group) === undefined)) return [];
-    const listed = groups
-      .flatMap((group) => lists.get(group) ?? [])
-      .filter(({ Service }) => nameKey(Service) === service);
+    const findIn = (some: readonly string[]): Devices =>
+      some
+        .flatMap((group) => lists.get(group) ?? [])
+        .filter(({ Service }) => nameKey(Service) === service);
+    const own = findIn(groups);
+    // A device that has moved keeps the name of its former group until its host has followed.
+    const listed = own.length > 0 ? own : findIn([...lists.keys()]);
     return amendCallers(
       reader,
       site,

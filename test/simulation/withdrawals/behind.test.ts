@@ -13,17 +13,22 @@ import {
 } from '../../support/world/repeatable.ts';
 import { Scene } from '../everything/scene.ts';
 import { SimulatedStage } from '../everything/simulated/stage.ts';
+import { moveDevice, removeDevice } from './changed-devices.ts';
 import { playSituation, SITUATIONS, type Situation } from './situations.ts';
 
 useRepeatableSignatures();
 useSynchronousZlib();
 useSynchronousAge();
 
-async function expectToPass(seed: number, situation: Situation): Promise<void> {
+function expectToPass(seed: number, situation: Situation): Promise<void> {
+  return expectPlayed(seed, (scene) => playSituation(scene, situation));
+}
+
+async function expectPlayed(seed: number, play: (scene: Scene) => Promise<void>): Promise<void> {
   const stage = new SimulatedStage(seed);
   const scene = new Scene(stage, seed);
   await stage.simulation
-    .settle(playSituation(scene, situation), 30 * DAY_MS)
+    .settle(play(scene), 30 * DAY_MS)
     .catch((error: Error) => expect.fail([...scene.story, '', error.stack].join('\n')));
 }
 
@@ -33,6 +38,11 @@ const isSlow = (name: Situation): boolean => /^(hour|week)-/.test(name);
 describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
   test.each(SITUATIONS.filter((name) => !isSlow(name)))('%s', (name) => expectToPass(seed, name));
 });
+
+test('a device that moves to another group keeps its calls', () => expectPlayed(1, moveDevice));
+
+test('a removed device leaves no intention for the next holder of its name', () =>
+  expectPlayed(1, removeDevice));
 
 test.runIf(process.env['MOBIUS_FIXED_SEEDS'] === 'all').each(SITUATIONS.filter(isSlow))(
   '%s',

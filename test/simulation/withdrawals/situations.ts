@@ -80,7 +80,7 @@ async function untilWorking(scene: Scene, probes: readonly Probe[]): Promise<voi
   }
 }
 
-async function demand(wanted: 'work' | 'fail', when: string, probes: readonly Probe[]) {
+export async function demand(wanted: 'work' | 'fail', when: string, probes: readonly Probe[]) {
   const working = await Promise.all(probes.map((one) => one.works()));
   const wrong = probes.filter((_, at) => working[at] !== (wanted === 'work'));
   if (wrong.length === 0) return;
@@ -251,7 +251,7 @@ async function applyInMemory(scene: Scene, writer: Node, stuck: Node, breakDisk:
   await demand('work', 'After the repair', kept);
 }
 
-async function reloadWith(scene: Scene, node: Node, blocks: object): Promise<void> {
+export async function reloadWith(scene: Scene, node: Node, blocks: object): Promise<void> {
   const settings = JSON.stringify({ ...scene.stage.settings, ...blocks });
   await node.host.files.write(`${node.host.home}/settings.json`, settings);
   await insist(scene, node, ['reload']);
@@ -373,7 +373,7 @@ async function stuckHub(scene: Scene, breakDisk: (node: Node) => Undo): Promise<
   await demand('work', 'After the repair', kept);
 }
 
-async function probeCalls(scene: Scene, caller: Omit<Holder, 'port'>) {
+export async function probeCalls(scene: Scene, caller: Omit<Holder, 'port'>) {
   const holder = await reach(scene, caller);
   return [await probe(scene, holder, 'new call'), await probe(scene, holder, 'open call')] as const;
 }
