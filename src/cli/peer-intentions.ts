@@ -4,6 +4,8 @@ import { describeUnchecked } from '../base/look.ts';
 import { inSentence, mobius } from '../base/shell/command.ts';
 import { printable } from '../base/text/printable.ts';
 import { listed } from '../federation/problems/words.ts';
+import { INVENTORY_KEY, type Inventory, parseInventory } from '../model/fleet/keys.ts';
+import { listSuspended } from '../model/fleet/suspensions.ts';
 import { type Caller, callerText, isSameCaller } from '../model/intention/caller.ts';
 import type { AgentApi } from './agent-api.ts';
 import { changeConfigEntry } from './config-entry-change.ts';
@@ -47,6 +49,16 @@ export async function unexportedNote(api: AgentApi, caller: Caller, service: str
     'consumer-peers': caller.Peer,
   });
   return `This datacenter does not export ${service} to ${caller.Peer}, so ${callerText(caller)} cannot call it here, whatever the intentions say. To export it, run ${inSentence(command)}.\n`;
+}
+
+/** A line for the operator if the fleet's file suspends the caller's site. Empty if it does not, or cannot be read. */
+export async function suspendedNote(api: AgentApi, caller: Caller): Promise<string> {
+  if (caller.Peer === '') return '';
+  const asked = { query: { raw: true }, parse: parseInventory };
+  const seen = await look<Inventory>(api, `/v1/kv/${INVENTORY_KEY}`, asked);
+  if (!('found' in seen && seen.found && listSuspended(seen.found).includes(caller.Peer)))
+    return '';
+  return `The fleet's file suspends ${caller.Peer}, so ${callerText(caller)} cannot call here, whatever the intentions say.\n`;
 }
 
 async function isInvited(api: AgentApi, site: string): Promise<boolean> {

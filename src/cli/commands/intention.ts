@@ -37,7 +37,7 @@ import {
   misspelledDestinationNote,
   mistakeIn,
 } from '../misspelled-services.ts';
-import { deletePeerIntention, unexportedNote } from '../peer-intentions.ts';
+import { deletePeerIntention, suspendedNote, unexportedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 import { intentionCreateCommand } from './intention-create.ts';
 import { describeIntention, findIntention, sentSource, sidesOf } from './intention-names.ts';
@@ -135,7 +135,11 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
   );
   const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(`${formatted(flags, CHECKED, { Allowed }, Allowed ? 'Allowed' : 'Denied')}\n`);
-  if (Allowed) terminal.err(await unexportedNote(api, parseCaller(source), destination));
+  const caller = parseCaller(source);
+  if (Allowed)
+    terminal.err(
+      (await suspendedNote(api, caller)) || (await unexportedNote(api, caller, destination)),
+    );
   const mistake = await mistakeIn(api, flags.rest);
   if (mistake !== '') terminal.err(`${mistake}\n`);
   return Allowed ? 0 : 1;

@@ -490,8 +490,8 @@ async function askWhyRefused(
   // Without an answer, the hop that has failed is all that is known.
   const all = await rpc.call(OPERATOR_CALL_HEALTH, request).catch(() => []);
   const Problem = problemOfCall(all, call);
-  if (!Problem || !(Problem.Kind === 'calls.refused' || Problem.Fields?.[CLAIMED]))
-    return undefined;
+  const isRefused = ['calls.refused', 'calls.suspended'].includes(Problem?.Kind ?? '');
+  if (!Problem || !(isRefused || Problem.Fields?.[CLAIMED])) return undefined;
   const { Cause: Text, Remedy, RemedyParts } = Problem;
   return CallHop.of({ Hop: 'service', OK: false, Text, Remedy, RemedyParts });
 }
