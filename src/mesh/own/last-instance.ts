@@ -7,6 +7,7 @@ import { type HostUse, hostUseDescription } from '../../model/acl/host-access.ts
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
 import { callerText } from '../../model/intention/caller.ts';
 import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
+import { isUnknownMethod } from '../../rpc/errors.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
 import { HOST_DISOWN, HOST_KEEPERS } from '../../rpc/methods/permits.ts';
 import { within } from '../../world/within.ts';
@@ -91,7 +92,13 @@ async function findOtherInstance(
     .flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
     .filter((use) => !isSameUse(use, own));
   const [keeper] = may?.allows('acl:read')
-    ? await rpc.call(HOST_KEEPERS, { Datacenter: '', Use: own, Instances, Token: token })
+    ? await rpc
+        .call(HOST_KEEPERS, { Datacenter: '', Use: own, Instances, Token: token })
+        .catch((error: unknown) => {
+          // Older servers and those of Consul list no permits.
+          if (isUnknownMethod(textOf(error))) return Instances;
+          throw error;
+        })
     : Instances;
   if (keeper !== undefined) {
     const isRunning = Instances.some((use) => isSameUse(use, keeper));

@@ -1,0 +1,42 @@
+/** Goal: the callers of `-allow` end with the last instance also at servers that know no permits. */
+
+import { expect, test } from 'vitest';
+import type { Authorizer } from '../../../src/acl/authorizer.ts';
+import { endOwnedCallers } from '../../../src/mesh/own/last-instance.ts';
+import { configEntryRow } from '../../../src/model/config-entry/config-entry.ts';
+import { ServiceIntentions } from '../../../src/model/intention/intention.ts';
+import { allowingSource, COMMAND_OWNER } from '../../../src/model/intention/owners.ts';
+import { type RpcCaller, RpcError } from '../../../src/rpc/method.ts';
+import { encode } from '../../../src/wire/msgpack/schema.ts';
+import { nodeClock } from '../../../src/world/node/clock.ts';
+
+const Sources = [allowingSource({ Name: 'till', Peer: '' }, COMMAND_OWNER)];
+const entry = ServiceIntentions.of({ Kind: 'service-intentions', Name: 'db', Sources });
+const Entry = configEntryRow(encode(ServiceIntentions, entry));
+
+function removeBeside(others: readonly string[]) {
+  const replies: Readonly<Record<string, unknown>> = {
+    'Catalog.ListDatacenters': ['east'],
+    'Catalog.ServiceNodes': { ServiceNodes: others.map((Node) => ({ Node })) },
+    'ConfigEntry.Get': { Entry },
+    'ConfigEntry.Delete': { Deleted: true },
+  };
+  const rpc = {
+    call: async ({ name }: { readonly name: string }) => {
+      if (name in replies) return replies[name];
+      throw new RpcError(`rpc: can't find method ${name}`);
+    },
+  } as unknown as RpcCaller;
+  const may = { allows: (right: string) => right !== 'acl:write' } as unknown as Authorizer;
+  const host = { rpc, clock: nodeClock, agent: { own: { node: 'app', datacenter: 'east' } } };
+  const use = { Datacenter: 'east', Node: 'app', Service: 'db' };
+  return endOwnedCallers(host, { token: 'secret', may }, use, 'secret');
+}
+
+test('the catalog alone decides at servers that list no permits', async () => {
+  expect(await removeBeside([])).toEqual({ Ended: ['till'], Stay: '' });
+  expect(await removeBeside(['other'])).toEqual({
+    Ended: [],
+    Stay: 'other has another instance: till',
+  });
+});
