@@ -8,8 +8,8 @@
  *
  * The exit code is 1 after a failed call, or if a figure's peak in the last third of the time is a tenth
  * above that of the second third. In the first third, caches and logs reach their size. The row of a session
- * stays for up to two hours, and the sites' recorders were a third full after one. So a short run shows these
- * as growing.
+ * stays for up to two hours, that of a used invitation until midnight (UTC), and the sites' recorders were a third
+ * full after one hour. So a short run shows these as growing; `simulation/people/stored-rows.test.ts` plays the day.
  */
 
 import { once } from 'node:events';
