@@ -165,6 +165,7 @@ it('only these methods are answered with any token', () => {
     'Status.Survey',
     'Withdrawal.Bars',
     'Withdrawal.Compare',
+    'Withdrawal.Devices',
   ]);
 });
 
