@@ -404,7 +404,12 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     expect(METHODS.length).toBeGreaterThan(150);
     const marked = METHODS.filter(({ forSites }) => forSites).map(({ name }) => name);
     expect(served.sort()).toEqual([...marked, SITE_REPORT.name].sort());
-    expect(marked.sort()).toEqual([KEY_SHARE_SITE_PULL.name, 'Lineage.Compare', SITE_KEEP.name]);
+    expect(marked.sort()).toEqual([
+      KEY_SHARE_SITE_PULL.name,
+      'Lineage.Compare',
+      SITE_KEEP.name,
+      'Withdrawal.Devices',
+    ]);
 
     await scene.json(hub, 'PUT', '/v1/kv/wages/anna', '1');
     await scene.json(hub, 'PUT', '/v1/operator/kv-shares?prefix=wages/&to=plant');
