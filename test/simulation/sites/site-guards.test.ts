@@ -23,6 +23,7 @@ import type { RpcMethod } from '../../../src/rpc/method.ts';
 import { KEY_SHARE_SITE_PULL } from '../../../src/rpc/methods/key-share.ts';
 import { SITE_KEEP, SITE_REPORT } from '../../../src/rpc/methods/sites.ts';
 import { STATUS_PING } from '../../../src/rpc/methods/status.ts';
+import { WITHDRAWAL_DEVICES } from '../../../src/rpc/methods/withdrawals.ts';
 import { decode, encode } from '../../../src/wire/msgpack/schema.ts';
 import { encodeResponse } from '../../../src/wire/rpc/headers.ts';
 import type { ByteStream, Disk } from '../../../src/world/world.ts';
@@ -421,6 +422,18 @@ describe.each(seeds([1]))('seed %i', (seed) => {
     await expect(pull(PageRequest.of({ Prefix: 'wages/' }))).rejects.toThrow(
       'not shared with shop',
     );
+
+    const To = { Host: '', Port: 443 };
+    const list = { Ports: [], Devices: [{ Service: 'xray', To, At: [], Check: '', Allow: [] }] };
+    for (const site of ['plant', 'shop']) {
+      const prefix = `fleet/groups/${site}/`;
+      await scene.json(hub, 'PUT', `/v1/operator/kv-shares?prefix=${prefix}&to=${site}`);
+      await scene.json(hub, 'PUT', `/v1/kv/${prefix}ports`, list);
+    }
+    const { request, reply } = WITHDRAWAL_DEVICES;
+    const asked = encode(request, { ...request.zero(), Groups: ['plant', 'shop'] });
+    const { Devices } = decode(reply, await link.call(WITHDRAWAL_DEVICES, asked));
+    expect(Devices.map(({ Group }) => Group)).toEqual(['shop']);
 
     const Request = KeeperRequest.of({
       Op: 'write',
