@@ -1,4 +1,4 @@
-/** Goal: a person who has left keeps no invitation and no login, also after a revert or a promotion. */
+/** Goal: a removed person can use no earlier invitation or login, even after an old image starts or the primary moves. */
 
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
