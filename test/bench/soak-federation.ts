@@ -2,16 +2,16 @@
  * A hub of three servers, a spoke and ten sites run for hours under steady calls. Each place calls the hub
  * once a second, the hub calls each place, and every way keeps one call open for the whole time. Each
  * minute a guest logs in for two minutes, and a right is given and withdrawn. The nodes' certificates last
- * five minutes, and their logs and records are kept small, so that all of these turn over.
+ * five minutes, their logs are kept small, and each datacenter rewrites a large key, so that all of these turn over.
  *
  *     npm run bench -- soak-federation [--minutes 360] [--sites 10]
  *
- * The exit code is 1 after a failed call, or if a figure's peak in the last third of the time is a tenth
- * above that of the second third. In the first third, caches and logs reach their size. The row of a session
- * stays for up to two hours, that of a used invitation until midnight (UTC), and the sites' recorders were a third
- * full after one hour. So a short run shows these as growing; `simulation/people/stored-rows.test.ts` plays the day.
+ * The exit code is 1 after a failed call, if a log passes its limit, or if another figure's peak in the last
+ * third of the time is a tenth above that of the second third. In the first third, caches reach their size.
+ * The ledger turns over only once a day; `simulation/people/stored-rows.test.ts` plays that.
  */
 
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { parseArgs } from 'node:util';
@@ -20,6 +20,7 @@ import { setup as build } from '../interop/build.ts';
 import { isEchoed } from '../interop/laptop-steps.ts';
 import { pause, temporaryFolder, until } from '../interop/program.ts';
 import { type Host, Hosts, READY_MS } from '../interop/started-nodes.ts';
+import { LogWatch } from './soak-federation/disks.ts';
 import { type Gauges, readGauges } from './soak-federation/gauges.ts';
 import { type SoakedNode, startNodes } from './soak-federation/nodes.ts';
 
@@ -27,6 +28,8 @@ const [SERVICE_PORT, FIRST_PORT, FIRST_GUEST_PORT] = [19_100, 19_101, 19_200];
 /** Guests overlap, and take so many ports and names in rotation. Each new name would keep its address for good. */
 const GUESTS = 4;
 const ANSWER_MS = 30 * SECOND_MS;
+/** This fills a segment of the raft log in half an hour. */
+const REWRITE = { bytes: 50_000, everyMs: 5 * SECOND_MS };
 const SAMPLES = 12;
 const GROWTH_MAX = 1.1;
 
@@ -41,7 +44,8 @@ const folder = temporaryFolder();
 const service = createServer({ allowHalfOpen: true }, (socket) =>
   socket.on('error', () => {}).pipe(socket),
 );
-const counts = { calls: 0, logins: 0, failures: 0 };
+const counts = { calls: 0, failures: 0 };
+const loginsMs: number[] = [];
 
 function noteFailure(what: unknown): void {
   counts.failures += 1;
@@ -94,15 +98,26 @@ async function admitGuest(hub: Host, number: number): Promise<void> {
   const laptop = hosts.host(`laptop-${number}`, ['env', 'MOBIUS_LOGIN_DIR=state']);
   const invited = await hub.output(`people invite -json -for=2m -group=it ${name}`);
   await laptop.output(`login ${JSON.parse(invited).Line}`);
+  loginsMs.push(Date.now());
   laptop.background(`reach stock ${port}`);
   await until(`a call of ${name}`, MINUTE_MS, () => isEchoed(port));
-  counts.logins += 1;
 }
 
 async function withdrawRight(hub: Host, number: number): Promise<void> {
   const pair = `visitor-${number % GUESTS} stock`;
   await hub.output(`intention create ${pair}`);
   await hub.output(`intention delete ${pair}`);
+}
+
+async function rewriteKey({ kind, name, address, host }: SoakedNode, hub: Host): Promise<void> {
+  const answer = await fetch(`http://${address}:8500/v1/kv/ballast`, {
+    method: 'PUT',
+    headers: { 'X-Consul-Token': (kind === 'site' ? host : hub).managementToken() },
+    body: randomBytes(REWRITE.bytes),
+    signal: AbortSignal.timeout(ANSWER_MS),
+  });
+  const text = await answer.text();
+  if (text.trim() !== 'true') throw new Error(`a write to ${name} has failed: ${text}`);
 }
 
 /** Prints the samples, and returns the titles of the figures that still grow. */
@@ -134,9 +149,15 @@ async function soak(): Promise<boolean> {
   await once(service.listen(SERVICE_PORT, '127.0.0.1'), 'listening');
   const { hub, nodes } = await startNodes(hosts, folder.path, Number(values.sites));
   const ways = await openWays(hub, nodes);
+  const writers = nodes.filter(({ kind, host }) => kind !== 'hub' || host === hub);
+  const logs = new LogWatch();
   let minute = 0;
   const timers = [
     setInterval(() => ways.forEach(call), SECOND_MS),
+    setInterval(() => {
+      for (const node of writers) rewriteKey(node, hub).catch(noteFailure);
+      for (const node of nodes) logs.look(node);
+    }, REWRITE.everyMs),
     setInterval(() => {
       minute += 1;
       for (const step of [admitGuest, withdrawRight]) step(hub, minute).catch(noteFailure);
@@ -146,7 +167,7 @@ async function soak(): Promise<boolean> {
   while (samples.length < SAMPLES) {
     const dueMs = ((samples.length + 1) * Number(values.minutes) * MINUTE_MS) / SAMPLES;
     await pause(Math.max(beganMs + dueMs - performance.now(), 0));
-    const gauges = await readGauges(hub, nodes, folder.path);
+    const gauges = await readGauges(hub, nodes, folder.path, loginsMs);
     samples.push(gauges);
     console.error(`sample ${samples.length}: ${gauges.values().map(Math.round).toArray()}`);
   }
@@ -155,8 +176,8 @@ async function soak(): Promise<boolean> {
   await pause(ANSWER_MS + SECOND_MS);
   for (const { standing } of ways) standing.removeAllListeners('close').destroy();
   reportComplaints(nodes);
-  const growing = report(samples);
-  console.log(`\n${counts.calls} calls, ${counts.logins} logins, ${counts.failures} failures`);
+  const growing = [...report(samples), ...logs.report()];
+  console.log(`\n${counts.calls} calls, ${loginsMs.length} logins, ${counts.failures} failures`);
   for (const title of growing) console.log(`Still growing: ${title}`);
   return growing.length + counts.failures === 0;
 }

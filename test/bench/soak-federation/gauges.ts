@@ -1,39 +1,51 @@
 /** What must level off in `soak-federation`. Each figure is a sum over the nodes of one kind. */
 
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { DAY_MS, HOUR_MS } from '../../../src/base/time.ts';
 import type { Host } from '../../interop/started-nodes.ts';
 import { listFamily, residentMib } from '../gossip/usage.ts';
 import { readLiveHeapMib } from '../waits/live-heap.ts';
+import { readOtherFilesKib } from './disks.ts';
 import type { SoakedNode } from './nodes.ts';
 
 export type Gauges = ReadonlyMap<string, number>;
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
-function readDiskMib({ host }: SoakedNode): number {
-  const directory = join(host.folder, 'mobius-data');
-  const bytes = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map(
-    // A file may be replaced meanwhile.
-    (name) => statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0,
-  );
-  return sum(bytes) / 2 ** 20;
+/**
+ * The rows that these logins may still have. That of a session stays for up to two hours, and the
+ * ledger's entry for a used invitation until the midnight (UTC) after its end.
+ */
+function countRowsOf(loginsMs: readonly number[], nowMs: number): number {
+  // A server prunes once an hour.
+  const prunedMs = nowMs - HOUR_MS;
+  const since = (ms: number): number => loginsMs.filter((atMs) => atMs >= ms).length;
+  return since(prunedMs - HOUR_MS) + since(prunedMs - (prunedMs % DAY_MS));
 }
 
 /** The ledger of withdrawals is among the rows of system metadata. */
-async function readStored(hub: Host): Promise<readonly (readonly [string, number])[]> {
-  type Inspected = { Stats: { Name: string; Count: number }[]; TotalSize: number };
+async function readStored(hub: Host, loginsMs: readonly number[]) {
+  type Inspected = { Stats: { Name: string; Count: number; Sum: number }[]; TotalSize: number };
   await hub.output('snapshot save soak.snap');
   const inspected: Inspected = JSON.parse(await hub.output('snapshot inspect -json soak.snap'));
   const rows = inspected.Stats.find(({ Name }) => Name === 'SystemMetadata');
-  if (rows === undefined) throw new Error('the snapshot of the hub has no system metadata');
+  const keys = inspected.Stats.find(({ Name }) => Name === 'KVS');
+  if (!rows || !keys) throw new Error('the snapshot of the hub lacks its metadata or its keys');
   return [
-    ['hub: rows of the ledger and other metadata', rows.Count],
-    ['hub: all stored records, kB', inspected.TotalSize / 1_000],
-  ];
+    [
+      'hub: rows of the ledger and other metadata, less those of recent logins',
+      rows.Count - countRowsOf(loginsMs, Date.now()),
+    ],
+    ['hub: all other records but keys, kB', (inspected.TotalSize - rows.Sum - keys.Sum) / 1_000],
+  ] as const;
 }
 
-export async function readGauges(hub: Host, nodes: readonly SoakedNode[], folder: string) {
+export async function readGauges(
+  hub: Host,
+  nodes: readonly SoakedNode[],
+  folder: string,
+  loginsMs: readonly number[],
+) {
   const gauges = new Map<string, number>();
   for (const [kind, ofKind] of Map.groupBy(nodes, (node) => node.kind)) {
     const agents = ofKind.map(({ program }) => program.child.pid ?? 0);
@@ -49,7 +61,7 @@ export async function readGauges(hub: Host, nodes: readonly SoakedNode[], folder
       `${kind}: descriptors`,
       sum(pids.map((pid) => readdirSync(`/proc/${pid}/fd`).length)),
     );
-    gauges.set(`${kind}: disk, MiB`, sum(ofKind.map(readDiskMib)));
+    gauges.set(`${kind}: files that are no logs, KiB`, sum(ofKind.map(readOtherFilesKib)));
   }
-  return new Map([...gauges, ...(await readStored(hub))]);
+  return new Map([...gauges, ...(await readStored(hub, loginsMs))]);
 }

@@ -6,13 +6,17 @@ import { NETWORK, type Program } from '../../interop/program.ts';
 import type { Host, Hosts } from '../../interop/started-nodes.ts';
 import { heapVariables } from '../waits/live-heap.ts';
 
+/** The least that the history, the records of calls and the flight recorder can be given. */
+export const LOG_MIB = 1;
+
 /** An hour is the least lifetime of a service's certificate. */
 const SETTINGS = {
-  raft_snapshot_threshold: 256,
-  raft_trailing_logs: 128,
-  history: { max_mb: 1, max_age: '10m' },
-  call_records: { max_mb: 1 },
-  recorder: { max_mb: 1 },
+  raft_snapshot_threshold: 64,
+  raft_trailing_logs: 32,
+  history: { max_mb: LOG_MIB, max_age: '10m' },
+  call_records: { max_mb: LOG_MIB },
+  recorder: { max_mb: LOG_MIB },
+  backup: { interval: '2m', max_age: '5m' },
   connect: { ca_config: { leaf_cert_ttl: '1h' } },
 };
 const GATEWAYS = 2;
@@ -20,6 +24,7 @@ const GATEWAYS = 2;
 export interface SoakedNode {
   readonly kind: 'hub' | 'spoke' | 'site';
   readonly name: string;
+  readonly address: string;
   readonly host: Host;
   readonly program: Program;
 }
@@ -37,7 +42,7 @@ export async function startNodes(hosts: Hosts, folder: string, sites: number) {
     const program = await host.start(
       `${origin} -node=${name} -address=${address} -config-file=${settings}${gateway}`,
     );
-    nodes.push({ kind, name, host, program });
+    nodes.push({ kind, name, address, host, program });
     return host;
   };
   const hub = await start('hub', 'hub-1', '-datacenter=hub -certificate-ttl=5m');
