@@ -41,7 +41,7 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
 
     await hub.host.output('kv put prices/milk 1.20');
     const beganMs = Date.now();
-    const command = await invited('-trusted shop');
+    const command = await invited('shop');
     const running = await shop.host.start(command);
     await hub.host.output('expose -allow=till@shop stock 5432');
     await shop.host.output('reach -as=till stock.hub 15432');
@@ -53,7 +53,7 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
       fetched(hub, '5432/file', '| sha256sum'),
     );
 
-    await plant.host.start(await invited('-trusted plant'));
+    await plant.host.start(await invited('plant'));
     await plant.host.output('expose -allow=office@hub,till@shop printer 631');
     await hub.host.output('reach -as=office printer.plant 1631');
     await shop.host.output('reach -as=till printer.plant 1631');
