@@ -14,6 +14,7 @@ test.skipIf(earlier === null)('the directories of an earlier release are whole',
   const lab = await ProcessDamageLab.open();
   onTestFinished(() => lab.close());
   lab.useProgram(earlier ?? '');
+  lab.spokeInvitation = 'shop';
   const { belongings } = await prepare(lab);
   const restart = async (bundle: string): Promise<string> => {
     lab.useProgram(bundle);

@@ -44,6 +44,8 @@ export interface Belongings {
 export abstract class DamageLab {
   /** The management token. */
   token = '';
+  /** The arguments of `federation invite` for the spoke. Earlier releases lack the flag. */
+  spokeInvitation = '-trusted shop';
 
   /** Runs a line that begins with `mobius start`. Resolves when the node is ready, or has ended. */
   abstract launch(node: NodeName, line: string): Promise<Started>;
@@ -72,7 +74,7 @@ export abstract class DamageLab {
   async build(): Promise<void> {
     await this.ready('hub', `-datacenter=hub -node=hub -wan-address=${this.addressOf('hub')}:8443`);
     this.token = String((await this.files('hub')).get('management.token')).trim();
-    await this.ready('spoke', `-node=spoke -join=${await this.invite('-trusted shop')}`);
+    await this.ready('spoke', `-node=spoke -join=${await this.invite(this.spokeInvitation)}`);
     await this.ready('client', `-join=${await this.invite('-client client')}`);
     await this.ask('client', 'PUT', '/v1/agent/expose/web', { Port: 8080 });
     const beat = { Name: 'job', Check: { CheckID: 'beat', TTL: '24h' } };
