@@ -26,14 +26,17 @@ const [hub, shop] = [hosts.host('hub', TWO_CORES), hosts.host('shop', TWO_CORES)
 const nodes: Program[] = [];
 const downloads: Download[] = [];
 
-/** Sends the pattern without end after a `d`, and returns any other byte. */
+/** No request of a browser begins so. Until a port of `reach` knows that, it keeps a call on its first core. */
+const ORDER = 'download\n';
+
+/** Sends the pattern without end after `ORDER`, and returns any other byte. */
 const service = createServer((socket) => {
   const fill = (): void => {
     while (socket.write(PATTERN.subarray(0, PERIOD)));
   };
   socket.on('error', () => {});
   socket.once('data', (order) => {
-    if (order.toString() !== 'd') return void socket.write(order);
+    if (order.toString() !== ORDER) return void socket.write(order);
     socket.on('drain', fill);
     fill();
   });
@@ -49,7 +52,7 @@ function download(count: number): readonly Download[] {
   const begun = Array.from({ length: count }, () => {
     const socket = connect(PORT, '127.0.0.1').on('error', () => {});
     const one = { socket, bytes: 0, wrong: 0 };
-    socket.write('d');
+    socket.write(ORDER);
     socket.on('data', (chunk: Buffer) => {
       const at = one.bytes % PERIOD;
       if (!chunk.equals(PATTERN.subarray(at, at + chunk.length))) one.wrong += 1;
