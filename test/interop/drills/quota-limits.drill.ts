@@ -89,11 +89,10 @@ it.skipIf(earlier === null)('a server of an earlier release follows a full store
   const { refusal, answers } = await servers.fill(LARGE, Infinity, [1, 2]);
   figure(`${answers.size} instances, then: ${refusal}`);
   const passedOn = await call(3, 'PUT /v1/kv/more', 'data');
-  expect(passedOn).toEqual({ status: 500, text: expect.stringContaining('has no room') });
+  expect(passedOn).toEqual({ status: 507, text: expect.stringContaining('has no room') });
 
-  // It has no quota, so nothing is refused while it leads.
   await leads(3);
-  expect((await call(1, 'PUT /v1/kv/more', 'data')).status).toBe(200);
+  expect((await call(1, 'PUT /v1/kv/more', 'data')).status).toBe(507);
   await leads(2);
   expect((await call(1, 'PUT /v1/kv/further', 'data')).status).toBe(507);
   await servers.removeAQuarter(LARGE, answers);

@@ -243,8 +243,11 @@ describe.skipIf(!debian)('a host with systemd', () => {
       return /^\s*systemctl.*\n.*\n.* service install /.test((await shop.run(remedy)).text);
     });
     // An operator needs longer for each line than systemd for its next try.
-    for (const line of (await shop.output(remedy)).split('\n'))
-      await shop.output(`${line} && sleep 3`);
+    const [stop, move, install] = (await shop.output(remedy)).split('\n');
+    for (const line of [stop, move]) await shop.output(`${line} && sleep 3`);
+    // No other datacenter knows what has happened since the backup, and there is no terminal to ask.
+    await refused(`${install}`, /add -force to agree/);
+    await shop.output(`${install} -force && sleep 3`);
     const named = '-token-file=/srv/east/data/management.token';
     expect(await shop.output(`mobius kv get ${named} greeting`)).toBe('hello');
   });
