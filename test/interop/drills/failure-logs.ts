@@ -1,4 +1,4 @@
-// Prints the end of each node's log when a test fails. A drill takes too long to repeat it only for that.
+// Prints the end of the log of each node and sidecar when a test fails. A drill takes too long to repeat it only for that.
 
 import { beforeEach } from 'vitest';
 import { type Program, programEvents } from '../program.ts';
@@ -10,7 +10,7 @@ const LINE_LENGTH_MAX = 400;
 const nodes: Program[] = [];
 
 programEvents.on('started', (program) => {
-  if (/ (start|agent)\b/.test(program.child.spawnargs.join(' '))) nodes.push(program);
+  if (/ (start|agent|connect proxy)\b/.test(program.child.spawnargs.join(' '))) nodes.push(program);
   if (nodes.length > NODES_MAX) nodes.shift();
 });
 
