@@ -9,6 +9,7 @@ import { request } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { exportedName } from '../../../src/model/peering/peering.ts';
 import { ask, exportTo, peer, peerServer, shows, started } from '../peer-lab.ts';
 import { envoyPeer, newerConsulPeer, pathOr } from '../peers/find.ts';
 import {
@@ -261,9 +262,11 @@ describe.skipIf(!envoy).each(SETUPS)('with $name', (setup) => {
         ].flatMap((one) => ['-addext', one]);
         const words = 'req -x509 -key key.pem -CA root.pem -CAkey key.pem -subj /CN=web'.split(' ');
         const cert = execFileSync('openssl', [...words, ...extensions], { cwd: folder.path });
+        // A sidecar trusts the roots of a peer only under the name that this peer calls.
+        const servername = exportedName('api', 'to-b', ours.TrustDomain);
         const sidecar = { host: hostOf(10), port: 21_000, rejectUnauthorized: false };
         return new Promise<string>((resolve) => {
-          request({ ...sidecar, cert, key, agent: false }, async (answer) =>
+          request({ ...sidecar, servername, cert, key, agent: false }, async (answer) =>
             resolve((await answer.toArray()).join('')),
           )
             .on('error', () => resolve('closed'))
