@@ -52,14 +52,16 @@ export async function endOwnedCallers(
     const { token: Token, may } = caller;
     if (caller.isAgent && !may?.allows('acl:write') && !may?.allows('intention:write', service))
       return { Ended: [], Stay: 'this host may not change intentions' };
+    const disown = () => disownCallers(entriesAt(host.rpc, datacenter, Token), service, Owners);
     const Ended = may?.allows('acl:write')
-      ? await host.rpc.call(HOST_DISOWN, {
-          Datacenter: '',
-          Use,
-          Owners,
-          Token,
-        })
-      : await disownCallers(entriesAt(host.rpc, datacenter, Token), service, Owners);
+      ? await host.rpc
+          .call(HOST_DISOWN, { Datacenter: '', Use, Owners, Token })
+          .catch((error: unknown) => {
+            // Older servers and those of Consul know no owners.
+            if (isUnknownMethod(textOf(error))) return disown();
+            throw error;
+          })
+      : await disown();
     return { Ended, Stay };
   } catch (error) {
     return { Ended: [], Stay: `its intentions could not be changed (${textOf(error)})` };

@@ -14,7 +14,7 @@ const Sources = [allowingSource({ Name: 'till', Peer: '' }, COMMAND_OWNER)];
 const entry = ServiceIntentions.of({ Kind: 'service-intentions', Name: 'db', Sources });
 const Entry = configEntryRow(encode(ServiceIntentions, entry));
 
-function removeBeside(others: readonly string[]) {
+function removeBeside(others: readonly string[], lacking: string) {
   const replies: Readonly<Record<string, unknown>> = {
     'Catalog.ListDatacenters': ['east'],
     'Catalog.ServiceNodes': { ServiceNodes: others.map((Node) => ({ Node })) },
@@ -27,15 +27,18 @@ function removeBeside(others: readonly string[]) {
       throw new RpcError(`rpc: can't find method ${name}`);
     },
   } as unknown as RpcCaller;
-  const may = { allows: (right: string) => right !== 'acl:write' } as unknown as Authorizer;
+  const may = { allows: (right: string) => right !== lacking } as unknown as Authorizer;
   const host = { rpc, clock: nodeClock, agent: { own: { node: 'app', datacenter: 'east' } } };
   const use = { Datacenter: 'east', Node: 'app', Service: 'db' };
   return endOwnedCallers(host, { token: 'secret', may }, use, 'secret');
 }
 
-test('the catalog alone decides at servers that list no permits', async () => {
-  expect(await removeBeside([])).toEqual({ Ended: ['till'], Stay: '' });
-  expect(await removeBeside(['other'])).toEqual({
+test.each([
+  ['may only read ACLs', 'acl:write'],
+  ['has all rights', ''],
+])('the catalog alone decides at servers without permits, if the token %s', async (_, lacking) => {
+  expect(await removeBeside([], lacking)).toEqual({ Ended: ['till'], Stay: '' });
+  expect(await removeBeside(['other'], lacking)).toEqual({
     Ended: [],
     Stay: 'other has another instance: till',
   });
