@@ -56,4 +56,5 @@ export const SLOW_SIMULATIONS = `
   recorder/federation rotation/renewals sites/absent-hosts sites/decisions sites/devices
   sites/failing-paths sites/fleet. sites/full-line sites/going-back sites/group-restarts
   sites/line-bytes sites/looking-in sites/other-datacenters sites/owned-grants sites/quiet-calls
-  sites/tunnels tunnels/dial-out tunnels/lanes tunnels/spoke-copies tunnels/tunnels`;
+  sites/tunnels tunnels/dial-out tunnels/lanes tunnels/spoke-copies tunnels/tunnels
+  withdrawals/local-token`;

@@ -25,8 +25,9 @@ export function withdrawalDuties(
   { acls, others }: { readonly acls: StoredAcls | null; readonly others: () => readonly string[] },
 ): readonly ChildSpec[] {
   const isPrimary = () => base.role.isPrimary;
-  const deps = { ...endpoints, others, isPrimary, log: base.log.child('withdrawals') };
-  const rightsOf = acls ? (token: ACLToken) => acls.own.rightsOf(token) : undefined;
+  const token = () => replicationToken(base);
+  const deps = { ...endpoints, others, isPrimary, token, log: base.log.child('withdrawals') };
+  const rightsOf = acls ? (held: ACLToken) => acls.own.rightsOf(held) : undefined;
   const methods = effectEndpoints({
     ...deps,
     rightsOf,
@@ -45,7 +46,6 @@ export function withdrawalDuties(
       endShare: (share) =>
         changeRequester(base.bus, 'ledger-exchange', 'share-record')('end', share),
       role: base.role,
-      token: () => replicationToken(base),
       primaryCalls: base.managed !== undefined,
     }),
   ];

@@ -21,6 +21,7 @@ import {
 } from '../../model/withdrawals/effect.ts';
 import { WITHDRAWAL_AWAIT } from '../../rpc/methods/withdrawals.ts';
 import { maxIndex } from '../../state/store/index-rows.ts';
+import { tokenBySecret } from '../../state/store/read/acl.ts';
 import { trustBundles } from '../../state/store/read/peering.ts';
 import * as tables from '../../state/store/tables.ts';
 import { decode, encode } from '../../wire/msgpack/schema.ts';
@@ -56,6 +57,8 @@ export interface EffectDeps extends Omit<ReviewDeps, 'rightsOf'>, HostsDeps, Nee
   /** Absent without ACLs. */
   readonly rightsOf: ReviewDeps['rightsOf'] | undefined;
   readonly others: () => readonly string[];
+  /** This server's own token for other datacenters; `''` if it has none. */
+  readonly token: () => string;
   readonly copies: () => readonly CopyStatus[];
   readonly siteLinks: () => SiteLinksView;
   readonly ended: EndedCallsCount;
@@ -79,7 +82,7 @@ export async function findEffect(
   deps: EffectDeps,
   { AgoMs, Token }: EffectQuestion,
 ): Promise<WithdrawalEffect> {
-  const { store, clock, rpc } = deps;
+  const { store, clock } = deps;
   const beganMs = clock.monotonic() - AgoMs;
   const Copies = REPLICAS.map(([Kind, table]) => ({ Kind, Index: maxIndex(store.view(), table) }));
   const askAll = (names: readonly string[], Marks: readonly string[], Counts: boolean) => {
@@ -88,7 +91,7 @@ export async function findEffect(
       awaitWithdrawal(deps, { ...awaited, Datacenter: '', Copies: [] }),
       ...names.map((Datacenter) =>
         ask(deps, Datacenter, (Counts ? 2 : 1) * (WAIT_MS + LINE_MS), (signal) =>
-          rpc.call(WITHDRAWAL_AWAIT, { ...awaited, Datacenter, Copies }, signal),
+          askDatacenter(deps, { ...awaited, Datacenter, Copies }, signal),
         ),
       ),
     ]).then(sumOf);
@@ -97,6 +100,25 @@ export async function findEffect(
   const heard = deps.others().filter((name) => !first.Unheard.includes(name));
   const { EndedCalls, Unheard } = sumOf([first, await askAll(heard, first.Marks, true)]);
   return { EndedCalls, Unheard };
+}
+
+/**
+ * Other datacenters do not know a local token, so the server asks with its own. The caller has no rights
+ * there, and learns only whether the datacenter has confirmed.
+ */
+async function askDatacenter(
+  { store, rpc, token }: EffectDeps,
+  awaited: Awaited,
+  signal: AbortSignal,
+): Promise<PlaceEffect> {
+  if (!tokenBySecret(store.view(), awaited.Token).result?.Local)
+    return rpc.call(WITHDRAWAL_AWAIT, awaited, signal);
+  const { Marks, Unheard } = await rpc.call(
+    WITHDRAWAL_AWAIT,
+    { ...awaited, Token: token() },
+    signal,
+  );
+  return { EndedCalls: 0, Marks, Unheard: Unheard.length > 0 ? [awaited.Datacenter] : [] };
 }
 
 /** On the leader of any place. */
