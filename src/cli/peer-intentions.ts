@@ -61,6 +61,11 @@ export async function suspendedNote(api: AgentApi, caller: Caller): Promise<stri
   return `The fleet's file suspends ${caller.Peer}, so ${callerText(caller)} cannot call here, whatever the intentions say.\n`;
 }
 
+/** A line for the operator if no intention can let the caller in. An export would not end a suspension. */
+export async function shutOutNote(api: AgentApi, caller: Caller, service: string): Promise<string> {
+  return (await suspendedNote(api, caller)) || unexportedNote(api, caller, service);
+}
+
 async function isInvited(api: AgentApi, site: string): Promise<boolean> {
   type Invitations = readonly Readonly<Record<'Kind' | 'Name' | 'State', string>>[];
   const seen = await look<Invitations>(api, '/v1/operator/federation/invitations');

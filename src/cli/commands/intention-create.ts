@@ -23,7 +23,7 @@ import { UNDO_BY_HISTORY } from '../effect/undo.ts';
 import type { Intention } from '../intention-fields.ts';
 import { withLastingPipes } from '../lasting-pipes.ts';
 import { lookalikeWarnings, mistakeIn } from '../misspelled-services.ts';
-import { unexportedNote } from '../peer-intentions.ts';
+import { shutOutNote } from '../peer-intentions.ts';
 import { describeIntention, findIntention, sentSource, sidesOf } from './intention-names.ts';
 
 /** The exit code of a denial that is stored, but does not stop what it names. */
@@ -111,7 +111,7 @@ removes one, and leaves the decision to one with * or to the default.`,
           terminal.out(`Created: ${text}\n`);
         }
         terminal.err(await describeEffect());
-        terminal.err(await unexportedNote(api, callerOf(intention), intention.DestinationName));
+        terminal.err(await shutOutNote(api, callerOf(intention), intention.DestinationName));
         if (intention.Action !== 'deny') continue;
         const { DestinationName: to } = intention;
         if (!replaced) terminal.err(await lookalikeWarnings(api, callerOf(intention), to));

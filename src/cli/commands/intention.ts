@@ -37,7 +37,7 @@ import {
   misspelledDestinationNote,
   mistakeIn,
 } from '../misspelled-services.ts';
-import { deletePeerIntention, suspendedNote, unexportedNote } from '../peer-intentions.ts';
+import { deletePeerIntention, shutOutNote, suspendedNote } from '../peer-intentions.ts';
 import { weekdayAndTime } from '../weekday-time.ts';
 import { intentionCreateCommand } from './intention-create.ts';
 import { describeIntention, findIntention, sentSource, sidesOf } from './intention-names.ts';
@@ -136,10 +136,9 @@ async function check(api: AgentApi, flags: Flags, terminal: Terminal): Promise<n
   const { Allowed } = JSON.parse(body.toString('utf8')) as { readonly Allowed: boolean };
   terminal.out(`${formatted(flags, CHECKED, { Allowed }, Allowed ? 'Allowed' : 'Denied')}\n`);
   const caller = parseCaller(source);
-  if (Allowed)
-    terminal.err(
-      (await suspendedNote(api, caller)) || (await unexportedNote(api, caller, destination)),
-    );
+  terminal.err(
+    await (Allowed ? shutOutNote(api, caller, destination) : suspendedNote(api, caller)),
+  );
   const mistake = await mistakeIn(api, flags.rest);
   if (mistake !== '') terminal.err(`${mistake}\n`);
   return Allowed ? 0 : 1;

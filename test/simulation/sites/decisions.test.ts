@@ -66,6 +66,14 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   );
   expect.soft(walked.text).toContain('Remedy: Nothing needs to be mended.');
 
+  const check = async (caller: string) =>
+    (await scene.run(hub, `intention check ${caller} db`, await scene.tokenOf(hub))).text;
+  expect.soft(await check('till@shop-1')).toMatch(/^Denied\nThe fleet's file suspends shop-1/);
+  const created = (await scene.run(hub, 'intention create till@shop-1 web')).text;
+  expect.soft(created).toContain("The fleet's file suspends shop-1");
+  expect.soft(created).not.toContain('To export it');
+  await fleet.succeed('intention delete till@shop-1 web');
+
   // A shop of 1.0.0 still advises its operator to allow the call by hand.
   const Consumers = SHOPS.map((Peer) => ({ Peer }));
   const exported = { Kind: 'exported-services', Name: 'default' };
@@ -73,8 +81,6 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   await fleet.succeed('intention create -replace till@shop-1 db');
   await wait(5 * SECOND_MS);
   expect(await scene.call(first, 15_432)).toBe('');
-  const check = async (caller: string) =>
-    (await scene.run(hub, `intention check ${caller} db`, await scene.tokenOf(hub))).text;
   expect.soft(await check('till@shop-1')).toContain("The fleet's file suspends shop-1");
   expect(await check('till@shop-2')).toBe('Allowed\n');
   expect(await read(hub)).toMatchObject({
