@@ -53,6 +53,7 @@ export function callersOf(flags: Flags): readonly string[] {
 }
 
 interface Matching {
+  readonly ID?: string;
   readonly SourceName: string;
   readonly SourcePeer?: string;
   readonly DestinationName: string;
@@ -61,7 +62,7 @@ interface Matching {
   readonly ExpiresAt?: string;
 }
 
-function lookAtIntentions(api: AgentApi, service: string) {
+export function lookAtIntentions(api: AgentApi, service: string) {
   type Matches = Readonly<Record<string, readonly Matching[] | null>>;
   const query = { by: 'destination', name: service };
   return look<Matches>(api, '/v1/connect/intentions/match', { query });

@@ -1,9 +1,10 @@
 /** Goal: `intention …` has the same output and exit codes as recorded from Consul 1.9.1. */
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { intentionCommands } from '../../src/cli/commands/intention.ts';
 import { datacenterEndingNote } from '../../src/cli/datacenter-endings.ts';
 import { mistakeIn } from '../../src/cli/misspelled-services.ts';
+import { RpcRegistry } from '../../src/rpc/server/registry.ts';
 import { type BoxedServer, startBoxedServer } from '../replay/in-process.ts';
 import { asRecorded, readRecordedRun, runLine } from '../support/agents/terminal.ts';
 import { createFolderDisk, type FolderDisk } from '../support/world/folder-disk.ts';
@@ -114,6 +115,17 @@ it('adds a source to a config entry that has the intentions of the destination',
   expect((await run('intention get till stock')).stdout).toMatch(/Action: +allow\n$/);
   expect((await run('intention create -replace -deny till stock')).exit).toBe(0);
   expect((await run('intention check till stock')).stdout).toBe('Denied\n');
+});
+
+it('sends no write that the server would refuse and log as an error', async () => {
+  const Sources = [{ Name: 'till', Action: 'allow' }];
+  const body = JSON.stringify({ Kind: 'service-intentions', Name: 'prices', Sources });
+  await fetch(`${server.target.baseUrl}/v1/config`, { method: 'PUT', body });
+  const lookups = vi.spyOn(RpcRegistry.prototype, 'lookup');
+  expect((await run('intention create web prices')).exit).toBe(0);
+  const writes = lookups.mock.calls.filter(([name]) => name === 'Intention.Apply');
+  lookups.mockRestore();
+  expect(writes).toHaveLength(1);
 });
 
 it('deletes the intention of a caller in a peer by either of its names, and no other', async () => {

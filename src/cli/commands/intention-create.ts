@@ -24,6 +24,7 @@ import type { Intention } from '../intention-fields.ts';
 import { withLastingPipes } from '../lasting-pipes.ts';
 import { lookalikeWarnings, mistakeIn } from '../misspelled-services.ts';
 import { shutOutNote } from '../peer-intentions.ts';
+import { lookAtIntentions } from '../service-commands.ts';
 import { describeIntention, findIntention, sentSource, sidesOf } from './intention-names.ts';
 
 /** The exit code of a denial that is stored, but does not stop what it names. */
@@ -142,11 +143,12 @@ function readWanted(flags: Flags, terminal: Terminal, disk: Disk): Promise<reado
  */
 async function create(api: AgentApi, intention: Intention): Promise<void> {
   try {
-    if (!intention.SourcePeer) {
+    if (!intention.SourcePeer && !(await lacksIds(api, intention.DestinationName))) {
       await api.send('POST /v1/connect/intentions', {}, JSON.stringify(intention));
       return;
     }
   } catch (cause) {
+    // The look may have failed, or been at a replica that is behind.
     if (!textOf(cause).includes('use legacy intention API')) throw cause;
   }
   const [source, destination] = sidesOf(intention);
@@ -154,6 +156,13 @@ async function create(api: AgentApi, intention: Intention): Promise<void> {
     throw new Error('these services have an intention already; add -replace');
   }
   await writeByNames(api, intention);
+}
+
+/** Whether the intentions of the destination have no IDs. The agent would refuse one with an ID, and log an error. */
+async function lacksIds(api: AgentApi, destination: string): Promise<boolean> {
+  const seen = await lookAtIntentions(api, destination);
+  const all = ('found' in seen && seen.found?.[destination]) || [];
+  return all.some(({ ID, DestinationName }) => DestinationName === destination && !ID);
 }
 
 /** Repeating the command moves the end. Only -replace turns an intention that lasts into one that ends. */
