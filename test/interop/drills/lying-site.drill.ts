@@ -160,8 +160,8 @@ test('a site that lies changes nothing for the others', async () => {
   const pid = child.pid ?? 0;
   const invited = async (name: string) =>
     `-join=${await hub.output(`federation invite -untrusted ${name}`)}`;
-  await plant.start(`${await invited('-trusted plant')} -address=${PLANT}`);
-  await killProgram(await shop.start(`${await invited('-trusted shop')} -address=${at(3)}`));
+  await plant.start(`${await invited('plant')} -address=${PLANT}`);
+  await killProgram(await shop.start(`${await invited('shop')} -address=${at(3)}`));
   const askAt = (address: string, token: string) => (path: string, body?: string) =>
     fetch(`http://${address}:8500/v1/${path}`, {
       ...(body !== undefined && { method: 'PUT', body }),

@@ -143,7 +143,7 @@ describe.skipIf(!HAS_NAMESPACES)('in namespaces', () => {
     const [own, page] = [join(shop.host.folder, 'menu.sock'), join(shop.host.folder, 'page')];
     const menu = `http.createServer((_, reply) => reply.end('tea')).listen('${own}')`;
     shop.host.launch([process.execPath, '-e', menu]);
-    await shop.host.output(`expose -allow=till menu ${own}`);
+    await shop.host.output(`expose -from=agent -allow=till menu ${own}`);
     await shop.host.output(`reach -as=till menu ${shop.host.folder}/till.sock`);
     await hub.host.output('kv put prices/milk 1');
     await hub.host.output('kv share prices/ shop');
