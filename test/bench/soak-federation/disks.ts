@@ -35,11 +35,14 @@ function bytesOf(sizes: ReadonlyMap<string, number>, log: string | undefined): n
   return sizes.entries().reduce((all, [file, size]) => all + (logOf(file) === log ? size : 0), 0);
 }
 
-export function readOtherFilesKib(node: SoakedNode): number {
-  return bytesOf(readSizes(node), undefined) / 1024;
+/** Copies of the store are counted, since their size follows that of the records, which has its own figures. */
+export function readOtherFiles(node: SoakedNode): { copies: number; otherKib: number } {
+  const sizes = [...readSizes(node)];
+  const others = new Map(sizes.filter(([file]) => !/^(raft\/snapshots|backups)\//.test(file)));
+  return { copies: sizes.length - others.size, otherKib: bytesOf(others, undefined) / 1024 };
 }
 
-/** Keeps the peak of each log, and how often it has shrunk, for the nodes of one kind. */
+/** Keeps the peak of each log, and how often it has shrunk, for each kind of node. */
 export class LogWatch {
   readonly #last = new Map<string, number>();
   readonly #seen = new Map<string, { limit: number; peak: number; shrinks: number }>();

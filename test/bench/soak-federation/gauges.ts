@@ -5,7 +5,7 @@ import { DAY_MS, HOUR_MS } from '../../../src/base/time.ts';
 import type { Host } from '../../interop/started-nodes.ts';
 import { listFamily, residentMib } from '../gossip/usage.ts';
 import { readLiveHeapMib } from '../waits/live-heap.ts';
-import { readOtherFilesKib } from './disks.ts';
+import { readOtherFiles } from './disks.ts';
 import type { SoakedNode } from './nodes.ts';
 
 export type Gauges = ReadonlyMap<string, number>;
@@ -61,7 +61,9 @@ export async function readGauges(
       `${kind}: descriptors`,
       sum(pids.map((pid) => readdirSync(`/proc/${pid}/fd`).length)),
     );
-    gauges.set(`${kind}: files that are no logs, KiB`, sum(ofKind.map(readOtherFilesKib)));
+    const files = ofKind.map(readOtherFiles);
+    gauges.set(`${kind}: snapshots and backups`, sum(files.map(({ copies }) => copies)));
+    gauges.set(`${kind}: other files but logs, KiB`, sum(files.map(({ otherKib }) => otherKib)));
   }
   return new Map([...gauges, ...(await readStored(hub, loginsMs))]);
 }
