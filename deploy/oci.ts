@@ -3,6 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 
 export interface Layer {
@@ -31,8 +32,10 @@ export function addFile(root: string, path: string, text: string, mode = 0o644):
 /** Copies a program or library to `path`, and the libraries that it needs to their own paths. */
 export function addProgram(root: string, source: string, path: string): void {
   cpSync(realpathSync(source), join(root, path));
+  // Debian's libraries go before those of another compiler, where the loader of an image would not look.
+  const env = { ...process.env, LD_LIBRARY_PATH: `/lib/${machine()}-linux-gnu` };
   // `ldd` fails for a static program, which needs none.
-  const { stdout } = spawnSync('ldd', [source], { encoding: 'utf8' });
+  const { stdout } = spawnSync('ldd', [source], { encoding: 'utf8', env });
   for (const [library] of stdout.matchAll(/\/\S+(?= \(0x)/g)) {
     cpSync(realpathSync(library), join(root, library));
   }
