@@ -133,7 +133,7 @@ test.skipIf(envoy === null)('-apart parts Envoys that already run', LIMIT, async
     await ask(address, 'agent/service/register', {
       Name,
       Port: 15_432,
-      Connect: { SidecarService: { Proxy: proxy } },
+      Connect: { SidecarService: { Address: address, Proxy: proxy } },
     });
     host.background(
       `connect envoy -sidecar-for=${Name} -token=${SecretID} -envoy-binary=${envoy} ` +
