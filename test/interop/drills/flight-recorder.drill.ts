@@ -290,7 +290,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
 
   async function inspect(files: string): Promise<void> {
     const { lines } = east.host.background(`inspect -print ${files}`);
-    const urlIn = () => /http:\/\/127\.0\.0\.1:\d+/.exec(lines.join('\n'))?.[0];
+    const urlIn = () => /http:\/\/127\.0\.0\.1:\d+\/\S+/.exec(lines.join('\n'))?.[0];
     await expect.poll(() => urlIn() ?? lines.join('\n'), POLL).toMatch(/^http/);
     ({ page, faults } = await openInspector(browser, urlIn() ?? ''));
   }

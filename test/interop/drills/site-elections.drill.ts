@@ -2,7 +2,7 @@
 // in a site.
 
 import { execFileSync, spawn } from 'node:child_process';
-import { readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { pathOr, presentPeer } from '../peers/find.ts';
@@ -150,6 +150,7 @@ test.skipIf(!POSTGRES)(
     const data = join(host.folder, 'postgres');
     await host.launch([...AS_NOBODY, `${programs}/initdb`, '-N', '-Upostgres', '-Atrust', data])
       .ended;
+    appendFileSync(join(data, 'pg_hba.conf'), 'host all all 127.64.0.0/10 trust\n');
     host.launch([
       ...AS_NOBODY,
       `${programs}/postgres`,
