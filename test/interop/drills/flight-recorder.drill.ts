@@ -366,7 +366,7 @@ describe.skipIf(CHROMIUM === undefined)('a federation after an incident', () => 
     expect(await page.locator('.callout').innerText()).toContain('failed to retrieve');
     await picture('recording-message');
     await page.keyboard.press('f');
-    await shows('replicator', /waiting/);
+    await shows('replicator', /checking disk/);
     await filter.fill('');
     await step('Forward', /config-replicator: applying/);
     await step('Back', /config-replicator: fetching/);
