@@ -155,7 +155,13 @@ describe.skipIf(serfPath === null)('two serf agents and three of ours', () => {
     await until('ours hear it', WAIT_MS, () =>
       [x, y, z].every((member) => member.events.length === 1),
     );
-    expect(x.events[0]).toMatchObject({ name: 'deploy', coalesce: true });
+    expect(x.events[0]).toMatchObject({ name: 'deploy', payload: Buffer.from('v1') });
+    // A push/pull can bring an event before gossip does, and its format has no place for this flag.
+    await until('an event with the flag to coalesce', WAIT_MS, async () => {
+      if (x.events.some(({ coalesce }) => coalesce)) return true;
+      await a.cli('event', 'deploy', 'v2');
+      return false;
+    });
     await y.post.ask(
       'gossip.lan',
       { type: 'user-event.fire', name: 'from-ours', payload: Buffer.from('p'), coalesce: false },
