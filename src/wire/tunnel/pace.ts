@@ -3,9 +3,10 @@
  * transfer. TCP alone would take megabytes into its buffers. So the sender puts pings, called
  * marks, between its data, and keeps only as much in flight (the budget) as lengthens their round
  * trip by a half. The rest waits in the streams, which send in rotation. `stalls.ts` keeps the
- * delays of lost packets from being taken for a queue.
+ * delays of lost packets from being taken for a queue, and `foreign-queue.ts` those that others cause.
  */
 
+import { ForeignQueue } from './foreign-queue.ts';
 import { Stalls } from './stalls.ts';
 
 /** The lowest budget on an ordinary line. A lower one would slow a transfer wherever delays vary by themselves. */
@@ -76,12 +77,14 @@ interface Mark {
    */
   readonly isLimited: boolean;
   readonly budget: number;
+  readonly inFlight: number;
 }
 
 export class Pace {
   readonly #layer: PacedLayer;
   readonly #marks: Mark[] = [];
   readonly #stalls = new Stalls();
+  readonly #foreign = new ForeignQueue();
   #budget: number;
   #growth = FIRST_GROWTH;
   #sent = 0;
@@ -230,6 +233,7 @@ export class Pace {
       atMs: nowMs,
       isLimited: this.#isLimited,
       budget: this.#budget,
+      inFlight: this.#sent - this.#confirmed,
     });
   }
 
@@ -252,18 +256,20 @@ export class Pace {
     const recent = this.#stalls.note(tookMs, nowMs, isFirst ? usual / 2 : stallingShare);
     const queuedMs = recent?.lowestMs ?? tookMs;
     const isPoor = this.#budget < BUDGET_LOW;
-    const isLate =
-      this.#layer === 'sidecars' && queuedMs - (this.#baseMs ?? queuedMs) > LONG_QUEUE_MS;
+    const formerMs = Math.max(this.#baseMs ?? queuedMs, this.#foreign.roundTripMs(nowMs));
+    const isLate = this.#layer === 'sidecars' && queuedMs - formerMs > LONG_QUEUE_MS;
     const least = isPoor || isLate ? BUDGET_MIN : BUDGET_LOW;
     // If the delay stays high even with the fewest bytes in flight, this tunnel does not cause it.
     // The network has become slower, and the new round trip is taken as the base.
     const isLeast = isLimited && mark.budget === least && this.#budget === least;
-    const baseMs = isLeast ? queuedMs : Math.min(this.#baseMs ?? tookMs, tookMs);
-    this.#baseMs = baseMs;
+    this.#baseMs = isLeast ? queuedMs : Math.min(this.#baseMs ?? tookMs, tookMs);
+    this.#foreign.noteRate(mark.inFlight, tookMs, nowMs);
+    if (isLeast) this.#foreign.noteAtLowest(tookMs, nowMs);
+    const baseMs = Math.max(this.#baseMs, this.#foreign.roundTripMs(nowMs));
     const share = recent ? stallingShare : usual;
     const allowedMs = Math.max(share * baseMs, isPoor ? LONG_QUEUE_MS : QUEUE_MIN_MS);
     const meanLateMs = (recent?.meanMs ?? baseMs) - baseMs;
-    const lateMs = Math.max(queuedMs - baseMs, meanLateMs / MEAN_DELAY_FACTOR);
+    const lateMs = Math.max(queuedMs - baseMs, meanLateMs / MEAN_DELAY_FACTOR, 0);
     const spare = Math.max(-1, 1 - lateMs / allowedMs);
     const isVeryLate = tookMs - baseMs > MEAN_DELAY_FACTOR * allowedMs;
     if (spare > 0 && (!mark.isLimited || isVeryLate)) return true;
