@@ -256,7 +256,8 @@ export class Pace {
     const recent = this.#stalls.note(tookMs, nowMs, isFirst ? usual / 2 : stallingShare);
     const queuedMs = recent?.lowestMs ?? tookMs;
     const isPoor = this.#budget < BUDGET_LOW;
-    const formerMs = Math.max(this.#baseMs ?? queuedMs, this.#foreign.roundTripMs(nowMs));
+    const foreignMs = this.#foreign.roundTripMs(this.#budget, nowMs);
+    const formerMs = Math.max(this.#baseMs ?? queuedMs, foreignMs);
     const isLate = this.#layer === 'sidecars' && queuedMs - formerMs > LONG_QUEUE_MS;
     const least = isPoor || isLate ? BUDGET_MIN : BUDGET_LOW;
     // If the delay stays high even with the fewest bytes in flight, this tunnel does not cause it.
@@ -265,7 +266,7 @@ export class Pace {
     this.#baseMs = isLeast ? queuedMs : Math.min(this.#baseMs ?? tookMs, tookMs);
     this.#foreign.noteRate(mark.inFlight, tookMs, nowMs);
     if (isLeast) this.#foreign.noteAtLowest(tookMs, nowMs);
-    const baseMs = Math.max(this.#baseMs, this.#foreign.roundTripMs(nowMs));
+    const baseMs = Math.max(this.#baseMs, foreignMs);
     const share = recent ? stallingShare : usual;
     const allowedMs = Math.max(share * baseMs, isPoor ? LONG_QUEUE_MS : QUEUE_MIN_MS);
     const meanLateMs = (recent?.meanMs ?? baseMs) - baseMs;

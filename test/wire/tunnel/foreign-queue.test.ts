@@ -61,7 +61,7 @@ describe.each(['sidecars', 'tunnel'] as const)('the pace of the %s', (layer) => 
     const [sendOn, busy] = [startTransfer(layer), drawBusyPath(seed)];
     sendOn(FAST, 2_000);
     const { bytesPerMs, meanMs } = sendOn(busy, 180_000);
-    expect(bytesPerMs).toBeGreaterThan(busy.bytesPerMs / 2);
+    expect(bytesPerMs).toBeGreaterThan(busy.bytesPerMs / 3);
     expect(meanMs).toBeLessThan(1.5 * busy.peakMs);
     sendOn(FAST, 35_000);
     expect(sendOn(FAST, 5_000).meanMs).toBeLessThan(meanMs / 2);

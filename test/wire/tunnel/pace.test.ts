@@ -82,6 +82,19 @@ test.each([0, 0.01])(
   },
 );
 
+test.each([{ loss: 0.2 }, { bytesPerMs: 50 }])(
+  'after some seconds with %o, requests are quick again at once',
+  async (fault) => {
+    const shape = { ...drawThinLine(1), bytesPerMs: 1_500, roundTripMs: 20, queueMs: 1_000 };
+    const { calls, ask } = await startDownload(shape, 1);
+    await ask(2_000);
+    calls.line.shape = { ...shape, ...fault };
+    await ask(4_000);
+    calls.line.shape = shape;
+    expect((await ask(8_000)).medianMs).toBeLessThan(100);
+  },
+);
+
 test('a first answer of 200 kB takes at most a round trip more than TCP needs to start', async () => {
   const shape = { bytesPerMs: 12_500, roundTripMs: 200, queueMs: 200, loss: 0 };
   const calls = new PacedCalls({ ...shape, congestion: 'cubic' }, 1);
