@@ -9,7 +9,7 @@ import { listSuspended } from '../model/fleet/suspensions.ts';
 import { type Caller, callerText, isSameCaller } from '../model/intention/caller.ts';
 import type { AgentApi } from './agent-api.ts';
 import { changeConfigEntry } from './config-entry-change.ts';
-import { look } from './look.ts';
+import { type Look, look } from './look.ts';
 
 interface Entry {
   readonly Sources?: readonly { readonly Name: string; readonly Peer?: string }[];
@@ -51,19 +51,29 @@ export async function unexportedNote(api: AgentApi, caller: Caller, service: str
   return `This datacenter does not export ${service} to ${caller.Peer}, so ${callerText(caller)} cannot call it here, whatever the intentions say. To export it, run ${inSentence(command)}.\n`;
 }
 
-/** A line for the operator if the fleet's file suspends the caller's site. Empty if it does not, or cannot be read. */
-export async function suspendedNote(api: AgentApi, caller: Caller): Promise<string> {
-  if (caller.Peer === '') return '';
+/** Finds a line for the operator if the fleet's file suspends the caller's site. */
+async function lookAtSuspension(api: AgentApi, caller: Caller): Promise<Look<string>> {
+  if (caller.Peer === '') return { found: undefined };
   const asked = { query: { raw: true }, parse: parseInventory };
   const seen = await look<Inventory>(api, `/v1/kv/${INVENTORY_KEY}`, asked);
-  if (!('found' in seen && seen.found && listSuspended(seen.found).includes(caller.Peer)))
-    return '';
-  return `The fleet's file suspends ${caller.Peer}, so ${callerText(caller)} cannot call here, whatever the intentions say.\n`;
+  if ('unknown' in seen) return seen;
+  const isSuspended = seen.found !== undefined && listSuspended(seen.found).includes(caller.Peer);
+  const note = `The fleet's file suspends ${caller.Peer}, so ${callerText(caller)} cannot call here, whatever the intentions say.\n`;
+  return { found: isSuspended ? note : undefined };
+}
+
+/** The reason for a denial, if it is a suspension. The denial is true even where that cannot be read. */
+export async function suspendedNote(api: AgentApi, caller: Caller): Promise<string> {
+  const seen = await lookAtSuspension(api, caller);
+  return ('found' in seen && seen.found) || '';
 }
 
 /** A line for the operator if no intention can let the caller in. An export would not end a suspension. */
 export async function shutOutNote(api: AgentApi, caller: Caller, service: string): Promise<string> {
-  return (await suspendedNote(api, caller)) || unexportedNote(api, caller, service);
+  const seen = await lookAtSuspension(api, caller);
+  if ('found' in seen) return seen.found ?? unexportedNote(api, caller, service);
+  const unchecked = describeUnchecked(`whether ${caller.Peer} is suspended`, seen.unknown);
+  return `${unchecked}\n${await unexportedNote(api, caller, service)}`;
 }
 
 async function isInvited(api: AgentApi, site: string): Promise<boolean> {

@@ -36,10 +36,12 @@ function describeEffect(seen: Look<WithdrawalEffect>): string {
     if (isRefusal(seen.unknown)) return '';
     return `${describeUnchecked('which open calls this has ended', seen.unknown)}\n`;
   }
-  const { EndedCalls = 0, Unheard = [] } = seen.found ?? {};
+  const { EndedCalls = 0, Unheard = [], Uncounted = [] } = seen.found ?? {};
   const [has, it] = Unheard.length === 1 ? ['has', 'it'] : ['have', 'them'];
   const lines = [
     EndedCalls > 0 && `Ended ${counted(EndedCalls, 'open call')}.`,
+    Uncounted.length > 0 &&
+      `Calls that this has ended in ${listNames(Uncounted)} are not counted, since the token is local.`,
     Unheard.length > 0 &&
       `${listNames(Unheard)} ${has} not confirmed this yet. The former rights hold there until the change reaches ${it}.`,
   ];

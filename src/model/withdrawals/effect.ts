@@ -3,11 +3,17 @@
 import { bool, list, str, struct, type TypeOf, u64 } from '../../wire/msgpack/schema.ts';
 import { record } from '../record.ts';
 
-export const WithdrawalEffect = record('WithdrawalEffect', {
+const OF_ANY_PLACE = {
   /** The open calls that built-in sidecars have ended since the command began. */
   EndedCalls: u64,
   /** The datacenters, sites and hosts that have not confirmed the withdrawal. A host is `NODE in DATACENTER`. */
   Unheard: list(str),
+};
+
+export const WithdrawalEffect = record('WithdrawalEffect', {
+  ...OF_ANY_PLACE,
+  /** The datacenters that have confirmed it, but whose count is left out because the token is local. */
+  Uncounted: list(str),
 });
 export type WithdrawalEffect = TypeOf<typeof WithdrawalEffect>;
 
@@ -28,7 +34,7 @@ export const Awaited = struct({
 export type Awaited = TypeOf<typeof Awaited>;
 
 export const PlaceEffect = struct({
-  ...WithdrawalEffect.fields,
+  ...OF_ANY_PLACE,
   /** The marks that this place has just withdrawn itself. */
   Marks: list(str),
 });

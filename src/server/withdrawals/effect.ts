@@ -82,8 +82,9 @@ export async function findEffect(
   deps: EffectDeps,
   { AgoMs, Token }: EffectQuestion,
 ): Promise<WithdrawalEffect> {
-  const { store, clock } = deps;
+  const { store, clock, rpc } = deps;
   const beganMs = clock.monotonic() - AgoMs;
+  const isLocal = tokenBySecret(store.view(), Token).result?.Local === true;
   const Copies = REPLICAS.map(([Kind, table]) => ({ Kind, Index: maxIndex(store.view(), table) }));
   const askAll = (names: readonly string[], Marks: readonly string[], Counts: boolean) => {
     const awaited = { AgoMs: Math.ceil(clock.monotonic() - beganMs), Marks, Counts, Token };
@@ -91,7 +92,9 @@ export async function findEffect(
       awaitWithdrawal(deps, { ...awaited, Datacenter: '', Copies: [] }),
       ...names.map((Datacenter) =>
         ask(deps, Datacenter, (Counts ? 2 : 1) * (WAIT_MS + LINE_MS), (signal) =>
-          askDatacenter(deps, { ...awaited, Datacenter, Copies }, signal),
+          isLocal
+            ? askWithOwnToken(deps, { ...awaited, Datacenter, Copies }, signal)
+            : rpc.call(WITHDRAWAL_AWAIT, { ...awaited, Datacenter, Copies }, signal),
         ),
       ),
     ]).then(sumOf);
@@ -99,20 +102,19 @@ export async function findEffect(
   const first = await askAll(deps.others(), [], false);
   const heard = deps.others().filter((name) => !first.Unheard.includes(name));
   const { EndedCalls, Unheard } = sumOf([first, await askAll(heard, first.Marks, true)]);
-  return { EndedCalls, Unheard };
+  const Uncounted = isLocal ? heard.filter((name) => !Unheard.includes(name)) : [];
+  return { EndedCalls, Unheard, Uncounted };
 }
 
 /**
  * Other datacenters do not know a local token, so the server asks with its own. The caller has no rights
  * there, and learns only whether the datacenter has confirmed.
  */
-async function askDatacenter(
-  { store, rpc, token }: EffectDeps,
+async function askWithOwnToken(
+  { rpc, token }: EffectDeps,
   awaited: Awaited,
   signal: AbortSignal,
 ): Promise<PlaceEffect> {
-  if (!tokenBySecret(store.view(), awaited.Token).result?.Local)
-    return rpc.call(WITHDRAWAL_AWAIT, awaited, signal);
   const { Marks, Unheard } = await rpc.call(
     WITHDRAWAL_AWAIT,
     { ...awaited, Token: token() },

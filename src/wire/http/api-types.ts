@@ -608,6 +608,6 @@ export interface Schemas {
   WeightsOfAgent: Readonly<{ Passing: number; Warning: number }>;
   WeightsStored: Readonly<{ Passing: number; Warning: number }>;
   WhyInput: Readonly<{ AccessorID?: string | null; Method?: string | null; Path?: string | null; Name?: string | null; Body?: string | null }>;
-  WithdrawalEffect: Readonly<{ EndedCalls: number; Unheard: readonly (string)[] | null }>;
+  WithdrawalEffect: Readonly<{ EndedCalls: number; Unheard: readonly (string)[] | null; Uncounted: readonly (string)[] | null }>;
   WriteRequestInput: Readonly<{ Token?: string | null }>;
 }

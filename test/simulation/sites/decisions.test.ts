@@ -83,6 +83,11 @@ test('a suspended shop is a state, at its hub and in the shop', LONG, async () =
   expect(await scene.call(first, 15_432)).toBe('');
   expect.soft(await check('till@shop-1')).toContain("The fleet's file suspends shop-1");
   expect(await check('till@shop-2')).toBe('Allowed\n');
+  const withoutKeys = await scene.own(hub, 'PUT', '/v1/acl/token', {
+    ServiceIdentities: [{ ServiceName: 'db' }],
+  });
+  const unsure = await scene.run(hub, 'intention check till@shop-1 db', withoutKeys.SecretID);
+  expect.soft(unsure.text).toContain('whether shop-1 is suspended');
   expect(await read(hub)).toMatchObject({
     Problems: [],
     Summary: expect.stringContaining('Suspended'),

@@ -20,7 +20,9 @@ test('a local token learns which datacenters confirm', { timeout: 600_000 }, asy
   });
   const deny = async (caller: string) =>
     (await scene.run(scene.hub, `intention delete ${caller} db`, SecretID)).text;
-  expect(await deny('a')).toMatch(/^Intention deleted(?![\s\S]*not confirmed)/);
+  const confirmed = await deny('a');
+  expect(confirmed).toMatch(/^Intention deleted(?![\s\S]*not confirmed)/);
+  expect(confirmed).toContain('ended in cloud are not counted, since the token is local');
 
   // The token has no right to the names of hosts there.
   app.host.freeze(MINUTE_MS);
