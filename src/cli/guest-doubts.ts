@@ -28,11 +28,13 @@ export async function describeIdleGrants(api: AgentApi, { Groups, Reads }: Grant
   const inSites = unnamed.length === 0 ? [] : sites.map((site) => lookAtGroups(api, site));
   const looks = [atHub, ...(await Promise.all(inSites))];
   const known = looks.flatMap((one) => ('found' in one ? one.found : []));
-  const where = looks.every((one) => 'found' in one) ? '' : ' of the places that have answered';
+  const failed = looks.find((one) => 'unknown' in one);
   for (const group of unnamed.filter((one) => !known.includes(one))) {
+    const where = failed ? ' of the places that have answered' : '';
     doubts.push(
       `Warning: no intention${where} names ${GROUP}${group}.${suggestName(group, known)}`,
     );
+    if (failed) doubts.push(describeUnchecked('whether the other places name it', failed.unknown));
   }
   return doubts.map((line) => `${printable(line)}\n`).join('');
 }

@@ -173,11 +173,14 @@ export function deleting(
   };
 }
 
-/** For a missing token or policy, the answer is that for an unknown caller. The list tells them apart. */
+/**
+ * For a missing token or policy, the answer is that for an unknown caller. The list tells them apart.
+ * An auth method has no ID, and is found by its name.
+ */
 async function lookAtObject(api: AgentApi, path: string, list: string, key: string) {
   const one = await look<Row>(api, path);
   if ('found' in one) return one;
   return partOf(await look<readonly Row[] | null>(api, list), (rows) =>
-    rows?.find((row) => [row['ID'], row['AccessorID']].includes(key)),
+    rows?.find((row) => [row['ID'] ?? row['Name'], row['AccessorID']].includes(key)),
   );
 }
