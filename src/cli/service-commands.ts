@@ -1,8 +1,10 @@
 /** The flags and the form of output that the commands `expose`, `reach` and `permit` share. */
 
 import { describeUnchecked } from '../base/look.ts';
+import { inSentence, type ShellCommand } from '../base/shell/command.ts';
 import { printable } from '../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import { CALLERS_MAY_STAY } from '../model/acl/host-access.ts';
 import { intentionsOf } from '../model/federation/declared-calls.ts';
 import { callerOf, callerText, isSameCaller, parseCaller } from '../model/intention/caller.ts';
 import { COMMAND_OWNER, listOwners } from '../model/intention/owners.ts';
@@ -77,6 +79,12 @@ export async function describeKeptCallers(api: AgentApi, service: string): Promi
     .map((one) => callerText(callerOf(one)));
   if (kept.length === 0) return '';
   return `These callers of -allow stay allowed, since another host may serve ${service}: ${printable(kept.join(', '))}.\n`;
+}
+
+/** The end of a removal whose callers may stay. `again` is the command that ends them. */
+export function reportUnfinished(why: string, again: ShellCommand): Change {
+  const note = `${CALLERS_MAY_STAY}${why}. When that is mended, run ${inSentence(again)}.`;
+  return { changed: true, note, exitCode: 1 };
 }
 
 /** What `-allow` is about to change: it writes an intention for each caller, and exports to its place. */

@@ -1,6 +1,7 @@
 /** `expose`: a port of this host as a service, with a sidecar that the agent runs. `reach.ts` shares its helpers. */
 
 import { textOf } from '../../base/errors/text.ts';
+import { inSentence, mobius } from '../../base/shell/command.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
 import {
@@ -37,11 +38,13 @@ import {
   type Rows,
   removeFlag,
   report,
+  reportUnfinished,
   watchCallers,
   withCallers,
 } from '../service-commands.ts';
 
 type Made = ReplyOf<'PUT /v1/agent/expose/{service}'>;
+type Removed = ReplyOf<'DELETE /v1/agent/expose/{service}'>;
 
 export const SIDECAR = {
   ID: 'ID of the sidecar.',
@@ -287,35 +290,52 @@ export function permitNote(state: string, name: string): string {
   return state === 'kept' ? ` The host keeps its permit for ${name}: see "mobius permit".` : '';
 }
 
-/** The agent removes a sidecar before its permit, and a repetition that finds no sidecar does nothing. */
+/** The command that ends the callers of a name whose sidecar is gone. */
+function finishRemoval(name: string) {
+  return mobius('expose', { remove: true, 'if-exists': true }, name);
+}
+
+/** The agent removes a sidecar before its callers and its permit, and a repetition leaves the permit. */
 export function failWithPermitNote(cause: unknown, name: string): never {
   if (cause instanceof UnexpectedStatusError && cause.status < 500) throw cause;
-  const note = `Even if the sidecar is gone, the host may keep its permit for ${name}: see "mobius permit".`;
+  const note = `Even if the sidecar is gone, the host may keep its permit for ${name}: see "mobius permit". Callers of ${name} may stay allowed too, until you run ${inSentence(finishRemoval(name))}.`;
   throw new CommandError(`${textOf(cause)}\n${note}`, { cause });
+}
+
+/** An agent of protocol 1 says nothing about callers. */
+export function judgeRemoval({ Stay = '', IsUnfinished }: Partial<Removed>, name: string): Change {
+  return IsUnfinished ? reportUnfinished(Stay, finishRemoval(name)) : CHANGED;
 }
 
 async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
   const [service = ''] = flags.rest;
   const found = (await sidecarsOf(api, 'expose')).filter(({ Service }) => Service === service);
-  if (found.length === 0) {
-    return noSidecar(flags, `This host does not expose ${printable(service)}.`);
-  }
-  // An agent of protocol 1 says nothing about callers.
-  const {
-    Permit,
-    Ended = [],
-    Stay = '',
-  } = await api
+  const absent = `This host does not expose ${printable(service)}.`;
+  // Without a sidecar, the agent ends the callers that an earlier run has left.
+  const removed = await api
     .read('DELETE /v1/agent/expose/{service}', { service })
-    .catch((error: unknown) => failWithPermitNote(error, service));
+    .catch((error: unknown) => {
+      if (found.length > 0) return failWithPermitNote(error, service);
+      if (error instanceof UnexpectedStatusError && error.status === 404) return undefined;
+      throw error;
+    });
+  if (removed === undefined) return noSidecar(flags, absent);
+  const { Permit, Ended = [], Stay = '', IsUnfinished } = removed;
+  const gone = found[0]?.Instance
+    ? `the sidecar of ${service}, which stays registered`
+    : `${service}, its check and its sidecar`;
   const text = [
-    `Removed ${found[0]?.Instance ? `the sidecar of ${service}, which stays registered` : `${service}, its check and its sidecar`}.${permitNote(Permit, service)}`,
+    found.length === 0 ? absent : `Removed ${gone}.${permitNote(Permit, service)}`,
     Ended.length > 0 &&
       `It was the last instance, so these callers lose it: ${printable(Ended.join(', '))}.`,
-    Stay !== '' && `Callers stay allowed, since ${printable(Stay)}.`,
+    Stay !== '' && !IsUnfinished && `Callers stay allowed, since ${printable(Stay)}.`,
   ]
     .filter(Boolean)
     .join('\n');
   const effect = await describeEndedCallers(api, service, Ended);
-  return { text: formatted(flags, SIDECARS, found, text), effect, ...CHANGED };
+  return {
+    text: formatted(flags, SIDECARS, found, text),
+    effect,
+    ...judgeRemoval(removed, service),
+  };
 }

@@ -1,7 +1,9 @@
 /** The command `permit`, which lets a client agent use the name of a service in `expose` and `reach`. */
 
+import { mobius } from '../../base/shell/command.ts';
 import type { Flags } from '../../config/flag-syntax.ts';
-import { hostUseOf } from '../../model/acl/host-access.ts';
+import { CALLERS_MAY_STAY, hostUseOf } from '../../model/acl/host-access.ts';
+import { UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Disk } from '../../world/world.ts';
 import { AGENT_FLAGS, type AgentApi } from '../agent-api.ts';
 import { meansAll } from '../all-datacenters.ts';
@@ -20,6 +22,7 @@ import {
   modeOf,
   removeFlag,
   report,
+  reportUnfinished,
   watchCallers,
   withCallers,
 } from '../service-commands.ts';
@@ -73,13 +76,23 @@ async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
   };
   if (mode === 'remove') {
     const describeLoss = await watchCallers(api, service, CHANGED);
-    if (await api.read('DELETE /v1/operator/permits', { node, service })) {
-      const text = `${node} may no longer use the name ${service}, and its token is deleted.`;
-      const effect = (await describeLoss()) + (await describeKeptCallers(api, service));
-      return { text: changed('', text), effect, ...CHANGED };
+    const text = changed(
+      '',
+      `${node} may no longer use the name ${service}, and its token is deleted.`,
+    );
+    const outcome = await api
+      .read('DELETE /v1/operator/permits', { node, service })
+      .catch(readStayingCallers);
+    if (outcome === false) {
+      const refusal = new CommandError(`${node} has no permit for ${service} in this datacenter.`);
+      return { ...nothingToRemove(flags, refusal), text: formatted(flags, PERMITS, [], '') };
     }
-    const refusal = new CommandError(`${node} has no permit for ${service} in this datacenter.`);
-    return { ...nothingToRemove(flags, refusal), text: formatted(flags, PERMITS, [], '') };
+    if (outcome === true) {
+      const effect = (await describeLoss()) + (await describeKeptCallers(api, service));
+      return { text, effect, ...CHANGED };
+    }
+    const again = { remove: true, 'if-exists': true, datacenter: flags.string('datacenter') };
+    return { text, ...reportUnfinished(outcome.why, mobius('permit', again, node, service)) };
   }
   const callers = callersOf(flags);
   const before = await look<readonly { readonly Name: string }[] | null>(api, '/v1/acl/policies');
@@ -101,6 +114,13 @@ async function permit(api: AgentApi, flags: Flags): Promise<Reported> {
     effect: await describeEffect(),
     ...withCallers(own, ofCallers),
   };
+}
+
+/** The permit is gone in spite of this error, and the command goes on to report that. */
+function readStayingCallers(error: unknown): { readonly why: string } {
+  if (!(error instanceof UnexpectedStatusError && error.body.startsWith(CALLERS_MAY_STAY)))
+    throw error;
+  return { why: error.body.slice(CALLERS_MAY_STAY.length) };
 }
 
 async function listPermits(api: AgentApi, flags: Flags): Promise<string> {

@@ -54,6 +54,7 @@ import { stdioCallCode } from '../stdio-call.lazy.ts';
 
 import {
   failWithPermitNote,
+  judgeRemoval,
   lookAtSidecars,
   MADE,
   noSidecar,
@@ -330,13 +331,17 @@ async function unreach(api: AgentApi, flags: Flags): Promise<Reported> {
     return noSidecar(flags, `This host reaches nothing by the port or name ${printable(which)}.`);
   }
   const lines: string[] = [];
+  const changes: Change[] = [];
   for (const one of found) {
     const port = one.ID.slice('reach-'.length);
-    const { Permit } = await api
+    const removed = await api
       .read('DELETE /v1/agent/reach/{port}', { port })
       .catch((error: unknown) => failWithPermitNote(error, one.As));
     const closed = `Closed ${placeOf(one)}, which led to ${targetText(one)}.`;
-    lines.push(closed + permitNote(Permit, one.As));
+    lines.push(closed + permitNote(removed.Permit, one.As));
+    changes.push(judgeRemoval(removed, one.As));
   }
-  return { text: formatted(flags, SIDECARS, found, lines.join('\n')), ...CHANGED };
+  const note = changes.flatMap((one) => one.note ?? []).join(' ');
+  const text = formatted(flags, SIDECARS, found, lines.join('\n'));
+  return { text, ...CHANGED, ...changes.find(({ exitCode }) => exitCode), note };
 }

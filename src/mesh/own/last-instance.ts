@@ -1,5 +1,6 @@
 /** Ends the intentions that an exposed service has owned, after its host has stopped exposing it or has lost its permit. */
 
+import { PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { disownCallers, entriesAt, readSources } from '../../federation/sites/peer-callers.ts';
@@ -10,6 +11,7 @@ import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/own
 import { isUnknownMethod } from '../../rpc/errors.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
 import { HOST_DISOWN, HOST_KEEPERS } from '../../rpc/methods/permits.ts';
+import { findSilentParty } from '../../rpc/outcome.ts';
 import { within } from '../../world/within.ts';
 import type { Host, SidecarCaller } from './access.ts';
 
@@ -21,11 +23,22 @@ export interface EndedCallers {
   readonly Ended: readonly string[];
   /** Why callers of an `allow` stay allowed, as a clause; empty if none does. */
   readonly Stay: string;
+  /** Whether a failure or a silent datacenter is the reason, so that a repetition may end them. */
+  readonly IsUnfinished: boolean;
+}
+
+export const NO_CALLERS: EndedCallers = { Ended: [], Stay: '', IsUnfinished: false };
+
+/** Why this may not have been the last instance. */
+interface Keeper {
+  readonly why: string;
+  readonly isUnsure?: true;
 }
 
 /**
  * The host's block gives up its callers, and those of `expose -allow` go with the last instance and permit.
- * Never rejects, since the port is closed already. `sidecarToken` must still be valid. `Use` may name another host.
+ * Never rejects, since the port is closed already, and can be repeated.
+ * `sidecarToken` must still be valid. `Use` may name another host.
  */
 export async function endOwnedCallers(
   host: Host,
@@ -34,6 +47,9 @@ export async function endOwnedCallers(
   sidecarToken: string,
 ): Promise<EndedCallers> {
   const { Datacenter: datacenter, Node: node, Service: service } = Use;
+  const { token: Token, may } = caller;
+  const mayEnd = !may || may.allows('acl:write') || may.allows('intention:write', service);
+  let isWriting = false;
   try {
     // A match would lack the intentions that a server has withdrawn only in memory, and they would stay stored.
     const all = await readSources(
@@ -42,16 +58,19 @@ export async function endOwnedCallers(
     );
     const findOwned = (owner: string) => all.filter((one) => listOwners(one).includes(owner));
     const ofCommands = findOwned(COMMAND_OWNER).map(callerText);
-    const why =
-      ofCommands.length > 0 ? await findOtherInstance(host, caller, Use, sidecarToken) : '';
-    const Owners = [blockOwner(datacenter, node), ...(why === '' ? [COMMAND_OWNER] : [])].filter(
+    const keeper =
+      ofCommands.length > 0 ? await findKeeper(host, caller, Use, sidecarToken) : undefined;
+    const Owners = [blockOwner(datacenter, node), ...(keeper ? [] : [COMMAND_OWNER])].filter(
       (owner) => findOwned(owner).length > 0,
     );
-    const Stay = why && `${why}: ${ofCommands.join(', ')}`;
-    if (Owners.length === 0) return { Ended: [], Stay };
-    const { token: Token, may } = caller;
-    if (caller.isAgent && !may?.allows('acl:write') && !may?.allows('intention:write', service))
-      return { Ended: [], Stay: 'this host may not change intentions' };
+    const staying = {
+      Stay: keeper ? `${keeper.why}: ${ofCommands.join(', ')}` : '',
+      IsUnfinished: mayEnd && keeper?.isUnsure === true,
+    };
+    if (Owners.length === 0) return { Ended: [], ...staying };
+    if (caller.isAgent && !mayEnd)
+      return { ...NO_CALLERS, Stay: 'this host may not change intentions' };
+    isWriting = true;
     const disown = () => disownCallers(entriesAt(host.rpc, datacenter, Token), service, Owners);
     const Ended = may?.allows('acl:write')
       ? await host.rpc
@@ -62,22 +81,36 @@ export async function endOwnedCallers(
             throw error;
           })
       : await disown();
-    return { Ended, Stay };
+    return { Ended, ...staying };
   } catch (error) {
-    return { Ended: [], Stay: `its intentions could not be changed (${textOf(error)})` };
+    const party = isWriting ? findSilentParty(error) : undefined;
+    const Stay = party
+      ? `${party} has not confirmed the change of its intentions, which may have been made`
+      : `its intentions could not be changed (${textOf(error)})`;
+    return { Ended: [], Stay, IsUnfinished: mayEnd && !Stay.includes(PERMISSION_DENIED) };
   }
 }
 
-/** Why this may not have been the last instance; empty if it was. */
-async function findOtherInstance(
+/** Whether the primary remembers that this permit was removed. A mistyped name has never had one. */
+export async function hasLostPermit({ rpc }: Host, Token: string, use: HostUse): Promise<boolean> {
+  // The reply leaves out the host that asks, so nobody asks.
+  const request = { Datacenter: '', Use: { ...use, Node: '' }, Instances: [use], Token };
+  const keepers = await rpc.call(HOST_KEEPERS, request).catch((error: unknown) => {
+    if (isUnknownMethod(textOf(error))) return [use];
+    throw error;
+  });
+  return !keepers.some((one) => isSameUse(one, use));
+}
+
+async function findKeeper(
   { rpc, clock }: Host,
   { token, may }: SidecarCaller,
   own: HostUse,
   Token: string,
-): Promise<string> {
+): Promise<Keeper | undefined> {
   // The token of a permit reads the whole catalog. Any other may be shown only a part.
   if (Token === token && may?.allows('node:read', '') === false)
-    return 'this token cannot see whether it has other instances';
+    return { why: 'this token cannot see whether it has other instances' };
   const datacenters = await rpc.call(
     CATALOG_LIST_DATACENTERS,
     CATALOG_LIST_DATACENTERS.request.zero(),
@@ -104,10 +137,11 @@ async function findOtherInstance(
     : Instances;
   if (keeper !== undefined) {
     const isRunning = Instances.some((use) => isSameUse(use, keeper));
-    return `${keeper.Node} has ${isRunning ? 'another instance' : 'a permit for it'}`;
+    return { why: `${keeper.Node} has ${isRunning ? 'another instance' : 'a permit for it'}` };
   }
   const silent = datacenters.find((_, at) => found[at]?.status === 'rejected');
-  return silent === undefined ? '' : `${silent} does not say whether it has an instance`;
+  if (silent === undefined) return undefined;
+  return { why: `${silent} does not say whether it has an instance`, isUnsure: true };
 }
 
 function isSameUse(one: HostUse, other: HostUse): boolean {

@@ -61,6 +61,8 @@ export type HostToken = TypeOf<typeof HostToken>;
 
 /** Parts of refusals that callers look for. */
 export const NO_PERMIT = 'has no permit for';
+/** Begins the report of a removal that has closed the port or deleted the permit, and has failed after that. */
+export const CALLERS_MAY_STAY = 'Callers may stay allowed, since ';
 export const OTHER_INTENTION = 'is decided by an intention that exists';
 
 export function otherIntentionText(caller: Caller, destination: string): string {

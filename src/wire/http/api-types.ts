@@ -60,7 +60,7 @@ export interface Operations {
   'GET /v1/agent/connect/ca/leaf/{service}': { values: { service: string; index?: Whole; wait?: Text; cached?: Flag; holder?: Text }; body: null; reply: Schemas['IssuedCert'] };
   'GET /v1/agent/connect/ca/roots': { values: { dc?: Text; index?: Whole; wait?: Text; cached?: Flag }; body: null; reply: Readonly<{ ActiveRootID: string; TrustDomain: string; Roots: readonly (Schemas['CARoot'])[] }> };
   'PUT /v1/agent/expose/{service}': { values: { service: string }; body: Schemas['ExposureInput']; reply: Schemas['MadeSidecar'] };
-  'DELETE /v1/agent/expose/{service}': { values: { service: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string; Ended: readonly (string)[]; Stay: string }> };
+  'DELETE /v1/agent/expose/{service}': { values: { service: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string; Ended: readonly (string)[]; Stay: string; IsUnfinished: boolean }> };
   'PUT /v1/agent/force-leave/{node}': { values: { node: string; prune?: Flag; wan?: Flag }; body: null; reply: null };
   'GET /v1/agent/health/service/id/{id}': { values: { id: string; format?: Text }; body: null; reply: Readonly<{ AggregatedStatus: string; Service: Schemas['AgentServiceOfAgent'] | null; Checks: readonly (Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[] | null; Type: unknown; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: unknown; PeerName?: string; CreateIndex: number; ModifyIndex: number }>)[] | null }> };
   'GET /v1/agent/health/service/name/{service}': { values: { service: string; format?: Text }; body: null; reply: readonly (Readonly<{ AggregatedStatus: string; Service: Schemas['AgentServiceOfAgent'] | null; Checks: readonly (Readonly<{ Node: string; CheckID: string; Name: string; Status: string; Notes: string; Output: string; ServiceID: string; ServiceName: string; ServiceTags: readonly (string)[] | null; Type: unknown; Interval?: string; Timeout?: string; ExposedPort?: number; Definition: unknown; PeerName?: string; CreateIndex: number; ModifyIndex: number }>)[] | null }>)[] };
@@ -73,7 +73,7 @@ export interface Operations {
   'GET /v1/agent/metrics/stream': { values: Record<string, never>; body: null; reply: null };
   'GET /v1/agent/monitor': { values: { loglevel?: Text; logjson?: Flag }; body: null; reply: null };
   'PUT /v1/agent/reach/{port}': { values: { port: string }; body: Schemas['ReachInput']; reply: Schemas['MadeSidecar'] };
-  'DELETE /v1/agent/reach/{port}': { values: { port: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string }> };
+  'DELETE /v1/agent/reach/{port}': { values: { port: string; origin?: Text }; body: null; reply: Readonly<{ Permit: string; Ended: readonly (string)[]; Stay: string; IsUnfinished: boolean }> };
   'GET /v1/agent/recording': { values: { node?: Text; dc?: Text }; body: null; reply: Schemas['Recording'] };
   'GET /v1/agent/recording/{file}': { values: { file: string; node?: Text; dc?: Text }; body: null; reply: null };
   'PUT /v1/agent/reload': { values: Record<string, never>; body: null; reply: null };

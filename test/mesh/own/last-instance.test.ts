@@ -37,9 +37,14 @@ test.each([
   ['may only read ACLs', 'acl:write'],
   ['has all rights', ''],
 ])('the catalog alone decides at servers without permits, if the token %s', async (_, lacking) => {
-  expect(await removeBeside([], lacking)).toEqual({ Ended: ['till'], Stay: '' });
+  expect(await removeBeside([], lacking)).toEqual({
+    Ended: ['till'],
+    Stay: '',
+    IsUnfinished: false,
+  });
   expect(await removeBeside(['other'], lacking)).toEqual({
     Ended: [],
     Stay: 'other has another instance: till',
+    IsUnfinished: false,
   });
 });

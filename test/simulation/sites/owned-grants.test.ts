@@ -86,7 +86,10 @@ test('the intentions of -allow end with the last instance', LONG, async () => {
 
   await fleet.succeed('expose -allow=web db 5432');
   await east.stop();
-  expect(await fleet.succeed('expose -remove db')).toContain('east does not say whether');
+  expect(await scene.run(fleet.hub, 'expose -remove db')).toEqual({
+    exit: 1,
+    text: expect.stringContaining('east does not say whether'),
+  });
   expect(await listAllowed(scene, 'db')).toEqual(['office', 'web']);
 });
 

@@ -39,7 +39,10 @@ export function otherHost(http: HttpRequest, caller: SidecarCaller, given: strin
 }
 
 /** For a running sidecar: the same rights as for starting it. */
-export function requireControl({ may, isAgent }: SidecarCaller, { As }: OwnSidecar): void {
+export function requireControl(
+  { may, isAgent }: SidecarCaller,
+  { As }: Pick<OwnSidecar, 'As'>,
+): void {
   if (isAgent || may === undefined || may.allows('acl:write') || may.allows('service:write', As))
     return;
   throw new HttpError(403, `Permission denied: this needs service:write on ${As}`);

@@ -1,16 +1,12 @@
 /** `/v1/agent/expose`, `/v1/agent/reach`: the sidecars that the agent runs itself. */
 
-import { namesUnknownToken } from '../../../acl/errors.ts';
-import { textOf } from '../../../base/errors/text.ts';
 import { inSentence, mobius } from '../../../base/shell/command.ts';
 import {
   findCallToken,
   holdsWithin,
   intentionsTo,
-  lacksPermit,
   type SidecarCaller,
   sidecarAccess,
-  useOf,
 } from '../../../mesh/own/access.ts';
 import {
   exposedPlaceViolation,
@@ -18,7 +14,6 @@ import {
   isSameListener,
   listenerPlaceViolation,
 } from '../../../mesh/own/addresses.ts';
-import { type EndedCallers, endOwnedCallers } from '../../../mesh/own/last-instance.ts';
 import { exposedPortNotes, reachedPortNotes } from '../../../mesh/own/localhost.ts';
 import { type LoopEnd, loopViolation } from '../../../mesh/own/loop.ts';
 import {
@@ -41,7 +36,6 @@ import {
   callersViolation,
   type HostToken,
   ownNameViolation,
-  PermitRequest,
   serviceNameViolation,
 } from '../../../model/acl/host-access.ts';
 import { DCSpecificRequest } from '../../../model/blocks.ts';
@@ -60,18 +54,16 @@ import {
 import { type CallEnds, problemOfCall } from '../../../model/federation/declared-calls.ts';
 import { intentionsDefault } from '../../../model/intention/default.ts';
 import { allowedCallers, intentionFor } from '../../../model/intention/enforced.ts';
-import { list, object, str } from '../../../model/json/output.ts';
+import { list } from '../../../model/json/output.ts';
 import { inputOf } from '../../../model/json/record-input.ts';
 import { jsonOf } from '../../../model/json/record-output.ts';
 import { CLAIMED } from '../../../model/remedy.ts';
 import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import { OPERATOR_CALL_HEALTH } from '../../../rpc/methods/overview.ts';
-import { HOST_REVOKE } from '../../../rpc/methods/permits.ts';
 import type { HttpContext, OwnSidecars } from '../context.ts';
 import type { AllRoutes } from '../inner-read.ts';
 import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
-import { tokenOf } from '../options.ts';
 import { ownApiClient } from '../own-api.ts';
 import { flag, text } from '../parameters.ts';
 import { changesByBody, changesNamed } from '../request-trace.ts';
@@ -81,12 +73,7 @@ import { callerOf, SIDECAR_RIGHTS } from './own-sidecar-callers.ts';
 import { chooseCheck, findInstance } from './own-sidecar-instances.ts';
 import { type Granted, takeBackPermit } from './own-sidecar-leftovers.ts';
 import { onBehalfOf, sidecarNotes } from './own-sidecar-notes.ts';
-import {
-  chooseOrigin,
-  omitDeniedCallers,
-  requireOrigin,
-  requireUnused,
-} from './own-sidecar-origins.ts';
+import { chooseOrigin, omitDeniedCallers, requireUnused } from './own-sidecar-origins.ts';
 import {
   missingPlaceNotes,
   notesOf,
@@ -97,6 +84,13 @@ import {
   withOwnSiteLocal,
 } from './own-sidecar-places.ts';
 import { freeSidecarPort, inTurn, portProblem } from './own-sidecar-ports.ts';
+import {
+  findSidecar,
+  removedJson,
+  removeExposed,
+  removeReach,
+  revokePermit,
+} from './own-sidecar-removal.ts';
 import { otherHost, requireControl, requireNearOrKnown } from './own-sidecar-rights.ts';
 import { withStatus } from './permits.ts';
 
@@ -108,12 +102,6 @@ const ORIGIN = { origin: text('Only the agent sets this, for a block of its conf
 const sidecarsJson = list(jsonOf(OwnSidecar));
 const madeJson = jsonOf(MadeSidecar);
 const hopsJson = list(jsonOf(CallHop));
-const removedJson = object<{ readonly Permit: string }>({ Permit: str });
-const unexposedJson = object<{ readonly Permit: string } & EndedCallers>({
-  Permit: str,
-  Ended: list(str),
-  Stay: str,
-});
 const [exposureInput, reachInput] = [inputOf(Exposure), inputOf(Reach)];
 
 export function ownSidecarRoutes(all: AllRoutes) {
@@ -139,12 +127,11 @@ export function ownSidecarRoutes(all: AllRoutes) {
         handler: expose,
       },
       'DELETE /v1/agent/expose/{service}': {
-        says: 'Removes an exposed service with its sidecar, and with its last instance the intentions of `Allow`.',
+        says: 'Removes an exposed service with its sidecar, and with its last instance the intentions of `Allow`. If the reply has `IsUnfinished`, these may stay until you repeat the request.',
         effect: changesNamed('service'),
         parameters: ORIGIN,
-        reply: unexposedJson,
-        handler: (http, context, name) =>
-          remove(http, context, ({ Kind, As }) => Kind === 'expose' && As === name),
+        reply: removedJson,
+        handler: removeExposed,
       },
       'PUT /v1/agent/reach/{port}': {
         says: 'Makes a port of 127.0.0.1 lead to a service; with `Host` and operator:write, that of another address. With the port 0, `Host` is the path of a unix socket. With the `Service` `*`, the port is a proxy for all services.',
@@ -160,8 +147,7 @@ export function ownSidecarRoutes(all: AllRoutes) {
         effect: changesNamed('port'),
         parameters: ORIGIN,
         reply: removedJson,
-        handler: (http, context, port) =>
-          remove(http, context, ({ ID }) => ID === `reach-${Number(port) || port}`),
+        handler: removeReach,
       },
       'GET /v1/agent/troubleshoot/{service}': {
         says: 'Tries a call of a service, and lists its hops up to the one that fails.',
@@ -208,10 +194,6 @@ function shown(context: HttpContext, { token: _, ...one }: RegisteredSidecar): O
   return { ...one, IsUnchecked, State: isEmpty ? failure : state };
 }
 
-function find({ local }: HttpContext, is: (one: OwnSidecar) => boolean) {
-  return registeredSidecars(local.view()).find(is);
-}
-
 async function expose(http: HttpRequest, context: HttpContext, Service: string) {
   const note = sidecarNotes(http, context);
   const caller = await callerOf(http, context);
@@ -220,7 +202,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
   const { IsUdp, Check: chosen } = body;
   refuse(ownNameViolation(Service), callersViolation(body.Allow ?? []));
   const is = ({ Kind, As }: OwnSidecar) => Kind === 'expose' && As === Service;
-  const known = find(context, is);
+  const known = findSidecar(context, is);
   // The hub's list exposes what is offered, and never a service that a program has registered.
   const {
     Host: given,
@@ -263,7 +245,8 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     withStatus,
   );
   await inTurn(host, async () => {
-    const port = find(context, is)?.SidecarPort ?? (await freeSidecarPort(context, host, Port));
+    const port =
+      findSidecar(context, is)?.SidecarPort ?? (await freeSidecarPort(context, host, Port));
     const at = { address: host.bindAddress, port };
     await context.local.registerService(
       withOwner(exposedRegistration(exposed, at, access.SecretID), caller, access),
@@ -300,10 +283,10 @@ async function reach(http: HttpRequest, context: HttpContext, digits: string) {
   const wanted = { As, Service, Datacenter, IsPeer: peer !== undefined, Host, Port, IsUdp };
   const is = (one: OwnSidecar) => one.Kind === 'reach' && isSameListener(one, wanted);
   const chooseId = () =>
-    find(context, is)?.ID ??
-    reachId(wanted, (id) => find(context, ({ ID }) => ID === id) !== undefined);
+    findSidecar(context, is)?.ID ??
+    reachId(wanted, (id) => findSidecar(context, ({ ID }) => ID === id) !== undefined);
   const what = isSocket(Host) ? 'path' : 'port';
-  const known = find(context, is);
+  const known = findSidecar(context, is);
   const Origin = chooseOrigin(known, wanted, body.Origin);
   if (known === undefined) {
     requireUnused(context, chooseId());
@@ -357,7 +340,7 @@ async function answer(
   more: Partial<MadeSidecar>,
 ) {
   const now = (): OwnSidecar => {
-    const found = find(context, is);
+    const found = findSidecar(context, is);
     if (found === undefined) throw new HttpError(409, 'another request has removed it meanwhile');
     return shown(context, found);
   };
@@ -369,71 +352,10 @@ async function answer(
   return jsonAnswer(madeJson.text(MadeSidecar.of({ Sidecar: now(), Policy, AccessorID, ...more })));
 }
 
-/** `Permit`: `deleted`, `kept`, or empty if there is none or another sidecar uses it. */
-async function remove(http: HttpRequest, context: HttpContext, is: (one: OwnSidecar) => boolean) {
-  const note = sidecarNotes(http, context);
-  const caller = await callerOf(http, context);
-  const found = find(context, is);
-  if (found === undefined) throw new HttpError(404, 'This host has no such sidecar.');
-  requireControl(caller, found);
-  requireOrigin(found, http.query.get('origin'));
-  if (found.Kind === 'expose' && found.Instance === '')
-    await context.local.deregisterService(found.Service);
-  await context.local.deregisterService(found.ID);
-  const host = onBehalfOf(http, context);
-  // A permit that was removed has taken the sidecar's token with it.
-  const isGone = await isUnknownToken(context, found.token);
-  const callers =
-    found.Kind === 'expose' &&
-    (await endOwnedCallers(
-      host,
-      caller,
-      useOf(host, found.Service),
-      isGone ? caller.token : found.token,
-    ));
-  const said = (Permit: string) => {
-    note(found, 'removed');
-    return jsonAnswer(
-      callers ? unexposedJson.text({ Permit, ...callers }) : removedJson.text({ Permit }),
-    );
-  };
-  const isUsed = find(context, ({ As }) => As === found.As) !== undefined;
-  if (caller.may === undefined || isUsed || found.token === caller.token) return said('');
-  if (caller.may.allows('acl:write')) {
-    const permit = await revokePermit(http, context, found.As);
-    // The permit of a port of `reach` may have been the last one.
-    if (!callers && permit === 'deleted')
-      await endOwnedCallers(host, caller, useOf(host, found.As), caller.token);
-    return said(permit);
-  }
-  const agentToken = context.acls?.tokens.secret('agent') ?? '';
-  return said(isGone && (await lacksPermit(host, found.As, agentToken)) ? '' : 'kept');
-}
-
-async function isUnknownToken({ acls }: HttpContext, secret: string): Promise<boolean> {
-  try {
-    await acls?.resolve(secret);
-    return false;
-  } catch (error) {
-    return namesUnknownToken(textOf(error));
-  }
-}
-
-function revokePermit(http: HttpRequest, context: HttpContext, name: string) {
-  const Token = tokenOf(http, context.agent);
-  return onBehalfOf(http, context)
-    .rpc.call(HOST_REVOKE, PermitRequest.of({ Use: useOf(context, name), Token }))
-    .then(
-      (existed) => (existed ? 'deleted' : ''),
-      // The port is closed although the primary does not answer.
-      () => 'kept',
-    );
-}
-
 /** Handles the failure of a registration. A permit stays if a sidecar has come to use it. */
 function cleanUp(http: HttpRequest, context: HttpContext, granted: Omit<Granted, 'node'>) {
   const revoke = async () =>
-    find(context, ({ As }) => As === granted.Service) === undefined &&
+    findSidecar(context, ({ As }) => As === granted.Service) === undefined &&
     (await revokePermit(http, context, granted.Service)) !== 'kept';
   const { node } = context.agent.own;
   return (error: unknown) => takeBackPermit(error, { node, ...granted }, revoke);

@@ -1,8 +1,9 @@
 /** `/v1/operator/permits`: which host may use the name of which service. */
 
 import { textOf } from '../../../base/errors/text.ts';
-import { endOwnedCallers } from '../../../mesh/own/last-instance.ts';
+import { endOwnedCallers, hasLostPermit } from '../../../mesh/own/last-instance.ts';
 import {
+  CALLERS_MAY_STAY,
   callersViolation,
   type HostUse,
   OTHER_INTENTION,
@@ -46,7 +47,7 @@ export const HOST_PERMIT_ROUTES = routesOf({
     },
   },
   'DELETE /v1/operator/permits': {
-    says: 'Deletes the permit of a host with its token, and says whether there was one.',
+    says: 'Deletes the permit of a host with its token, and with the last permit the intentions of `allow`. Says whether there was anything to delete. After a failure, a repetition does the rest.',
     parameters: WHICH,
     rpc: HOST_REVOKE,
     reply: bool,
@@ -54,14 +55,17 @@ export const HOST_PERMIT_ROUTES = routesOf({
       const Token = tokenOf(http, context.agent);
       const request = PermitRequest.of({ Use: useIn(http, context), Token });
       const existed = await context.rpc.call(HOST_REVOKE, request, http.signal).catch(withStatus);
-      if (existed) {
-        const caller = {
-          token: Token,
-          ...(context.acls && { may: await context.acls.resolve(Token) }),
-        };
-        await endOwnedCallers(onBehalfOf(http, context), caller, request.Use, Token);
-      }
-      return jsonAnswer(bool.text(existed));
+      const host = onBehalfOf(http, context);
+      // An earlier request may have failed after it had deleted the permit.
+      if (!existed && !(await hasLostPermit(host, Token, request.Use)))
+        return jsonAnswer(bool.text(false));
+      const caller = {
+        token: Token,
+        ...(context.acls && { may: await context.acls.resolve(Token) }),
+      };
+      const { Ended, Stay, IsUnfinished } = await endOwnedCallers(host, caller, request.Use, Token);
+      if (IsUnfinished) throw new HttpError(500, CALLERS_MAY_STAY + Stay);
+      return jsonAnswer(bool.text(existed || Ended.length > 0));
     },
   },
 });

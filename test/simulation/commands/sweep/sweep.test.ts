@@ -23,6 +23,8 @@ const SAMPLE: Readonly<Record<string, RegExp>> = {
   'intention create -replace -deny web': /overview\/calls #1: error/,
   'intention create -replace -deny -ahead till': /exported-services.* #1: error/,
   'apply -yes /data/edited': /PUT \/v1\/config #1: lost answer/,
+  'expose -remove': /HostAccess.Disown #1: (error|lost answer|crash)/,
+  'permit -remove': /HostAccess.Disown #1: (error|lost answer|crash)/,
   'federation rotate': /hub-1 replace .*remote.keyring #5: error/,
   'keyring -install': /s1-0 replace .*local.keyring #1: lasting error/,
   'operator join-primary': /ACL.PolicyList #1: lasting error/,
