@@ -24,6 +24,11 @@ const FILE_NAME = new RegExp(`^(${LANES.join('|')})-(\\d{1,15})\\.log$`);
 /** The limit of the history is this many files, within these sizes. */
 const FILES = 128;
 const FILE_BYTES = { min: 16 * 1024, max: 8 * 1024 * 1024 };
+/**
+ * Room is left for the index, and for one more file with its last block. That is the size of four files,
+ * but in a small history, where the index and a block count for more, it is the lesser of these two.
+ */
+const SPARE = { bytes: 256 * 1024, share: 1 / 8 };
 /** A file is removed when its newest record is too old, so it spans only this part of the age limit. */
 const FILE_AGE_SHARE = 1 / 16;
 /** A thinned file is added to the one before it while that has less than this share of a file's size. */
@@ -330,10 +335,14 @@ export class HistoryFiles {
     return this.ageOf(segment) > this.#limits.ageMaxMs;
   }
 
-  /** Room is left for one more file and for the index. */
   get #isFull(): boolean {
     const kept = this.#index.segments.filter((one) => !this.#isExpired(one));
-    return bytesOf(kept) > this.bytesMax * (1 - 4 / FILES);
+    const { bytesMax } = this;
+    const spareBytes = Math.max(
+      (4 * bytesMax) / FILES,
+      Math.min(SPARE.bytes, SPARE.share * bytesMax),
+    );
+    return bytesOf(kept) > bytesMax - spareBytes;
   }
 
   /** The files of each lane, the oldest first. The lane that is furthest above its share comes first. */

@@ -247,12 +247,14 @@ describe('trimming', () => {
   });
 
   it.each([
-    [124_000, [1, 2]],
-    [124_001, [2]],
-  ])('leaves room for four of 128 files: of %i bytes, the files %j stay', async (bytes, left) => {
-    const { append, trim, numbers } = await setUp({ bytesMax: 128_000 });
-    await append(sized(60_000, 1));
-    await append(sized(bytes - 60_000, 2));
+    [128_000, 112_000, [1, 2]],
+    [128_000, 112_001, [2]],
+    [12_800_000, 12_400_000, [1, 2]],
+    [12_800_000, 12_400_001, [2]],
+  ])('leaves room in %i bytes: of %i, the files %j stay', async (bytesMax, bytes, left) => {
+    const { append, trim, numbers } = await setUp({ bytesMax });
+    await append(sized(bytesMax / 2, 1));
+    await append(sized(bytes - bytesMax / 2, 2));
     await trim();
     expect(numbers()).toEqual(left);
   });
