@@ -9,10 +9,12 @@ import { AgentCache } from '../../src/api/http/agent-cache.ts';
 import type { HttpContext } from '../../src/api/http/context.ts';
 import { withLimits } from '../../src/api/http/limited-writes.ts';
 import type { AgentPlan } from '../../src/config/plan.ts';
+import { UnfinishedRemovals } from '../../src/mesh/own/unfinished-removals.ts';
 import type { RpcCaller } from '../../src/rpc/method.ts';
 import { limitedCaller } from '../../src/rpc/rate-limit.ts';
 import type { RequestLimit } from '../../src/rpc/server/request-limit.ts';
 import type { Consensus } from '../../src/state/consensus.ts';
+import { guardedDisk } from '../../src/world/guarded-disk.ts';
 import { addressWatchSpecs } from '../agent/address-watch.ts';
 import { type AgentFactsDeps, createAgentAccess } from '../agent/agent-access.ts';
 import { countedCaller } from '../agent/agent-metrics.ts';
@@ -86,6 +88,11 @@ export async function agentParts(given: Foundation, control: AgentControl): Prom
       world,
       bindAddress: plan.addresses.bind,
       ports: plan.ports.sidecar,
+      unfinished: new UnfinishedRemovals(
+        guardedDisk(world, 'unfinished removals', 'brief'),
+        base.log.child('sidecars'),
+        plan.dataDir ?? '',
+      ),
       states: () => base.views.sidecars,
       takeReport: (report) =>
         base.bus

@@ -13,7 +13,6 @@ import {
   postponeOpenings,
 } from '../../src/mesh/own/port-changes.ts';
 import { registeredSidecars } from '../../src/mesh/own/registrations.ts';
-import { UnfinishedRemovals } from '../../src/mesh/own/unfinished-removals.ts';
 import type { UnmetPort } from '../../src/model/federation/overview.ts';
 import type { DeclaredPorts, FollowedList } from '../../src/model/fleet/declared-ports.ts';
 import type { StoreSource } from '../../src/state/store/store.ts';
@@ -33,13 +32,18 @@ export function declaredPortsSpec(
   let declared = base.plan.definitions.ports;
   let lists: readonly FollowedList[] = [];
   let reported: readonly UnmetPort[] = [];
-  const unfinished = new UnfinishedRemovals(base.world.disk, log, base.plan.dataDir ?? '');
-  const sidecars = () => registeredSidecars(base.views.local);
   const watch = ({ follows }: DeclaredPorts, changed: () => void) => {
     const groups = follows.map(({ group }) => group);
     return store === undefined || groups.length === 0
       ? { lists: [], cancel: () => {} }
       : serverCode().watchFollowedLists(store, groups, changed);
+  };
+  const listUnfinished = async () => {
+    const all = (await api.context.sidecars?.unfinished.read()) ?? [];
+    const exposed = registeredSidecars(base.views.local).filter(({ Kind }) => Kind === 'expose');
+    return [...all].flatMap(([name, by]) =>
+      by === 'block' && !exposed.some(({ As }) => As === name) ? name : [],
+    );
   };
   const logic = declaredPortsMachine.provide({
     actors: {
@@ -55,21 +59,26 @@ export function declaredPortsSpec(
         lists = found.lists;
         const addresses = base.world.network.interfaces().map(({ address }) => address);
         const follower = { datacenter: base.plan.datacenter, addresses };
-        const planned = planPortChanges(input, lists, sidecars(), follower);
+        const planned = planPortChanges(
+          input,
+          lists,
+          registeredSidecars(base.views.local),
+          follower,
+        );
         const place = { Datacenter: base.plan.datacenter, Node: base.plan.node.name };
         const obstacle =
           planned.open.length > 0 && store && serverCode().findPermitObstacle(store.view(), place);
         const changes = obstacle ? postponeOpenings(planned, obstacle) : planned;
         const client = ownApiClient(api, chooseToken(base));
         const { datacenter } = base.plan;
-        return changePorts({ client, datacenter, log, signal, unfinished, sidecars }, changes);
+        return changePorts({ client, datacenter, log, signal, listUnfinished }, changes);
       }),
     },
     actions: {
       confirmReload: (_, message) =>
         applyReloaded(message, ({ definitions }) => {
           declared = definitions.ports;
-          if (keptByEmptyFile(declared, sidecars()).length === 0) return;
+          if (keptByEmptyFile(declared, registeredSidecars(base.views.local)).length === 0) return;
           throw new Error(`the ports stay open, because ${emptyFileReason(declared)}`);
         }),
       report: (_, { unmet: items }) => {

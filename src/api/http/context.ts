@@ -4,6 +4,7 @@ import type { LostAddress } from '../../agent/host-address.ts';
 import type { PortRange } from '../../agent/local/definitions.ts';
 import type { Recordings } from '../../agent/recording/flight-recorder.ts';
 import type { SidecarState } from '../../mesh/own/registrations.ts';
+import type { UnfinishedRemovals } from '../../mesh/own/unfinished-removals.ts';
 import type { CallReport } from '../../model/calls/records.ts';
 import type { IntentionPolicy } from '../../model/intention/default.ts';
 import type { RpcCaller } from '../../rpc/method.ts';
@@ -32,6 +33,7 @@ export interface OwnSidecars {
   readonly world: Pick<World, 'network' | 'clock' | 'random'>;
   readonly bindAddress: string;
   readonly ports: PortRange | null;
+  readonly unfinished: UnfinishedRemovals;
   states(): ReadonlyMap<string, SidecarState>;
   /** Keeps the records of a sidecar or gateway that runs in another process. */
   takeReport(report: CallReport): void;

@@ -295,10 +295,10 @@ function finishRemoval(name: string) {
   return mobius('expose', { remove: true, 'if-exists': true }, name);
 }
 
-/** The agent removes a sidecar before its callers and its permit, and a repetition leaves the permit. */
+/** The agent removes a sidecar before its callers and its permit. */
 export function failWithPermitNote(cause: unknown, name: string): never {
   if (cause instanceof UnexpectedStatusError && cause.status < 500) throw cause;
-  const note = `Even if the sidecar is gone, the host may keep its permit for ${name}: see "mobius permit". Callers of ${name} may stay allowed too, until you run ${inSentence(finishRemoval(name))}.`;
+  const note = `Even if the sidecar is gone, the host may keep its permit for ${name}, and the callers may stay allowed, until you run ${inSentence(finishRemoval(name))}.`;
   throw new CommandError(`${textOf(cause)}\n${note}`, { cause });
 }
 
@@ -311,7 +311,7 @@ async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
   const [service = ''] = flags.rest;
   const found = (await sidecarsOf(api, 'expose')).filter(({ Service }) => Service === service);
   const absent = `This host does not expose ${printable(service)}.`;
-  // Without a sidecar, the agent ends the callers that an earlier run has left.
+  // Without a sidecar, the agent finishes what an earlier run has left.
   const removed = await api
     .read('DELETE /v1/agent/expose/{service}', { service })
     .catch((error: unknown) => {
@@ -325,7 +325,8 @@ async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
     ? `the sidecar of ${service}, which stays registered`
     : `${service}, its check and its sidecar`;
   const text = [
-    found.length === 0 ? absent : `Removed ${gone}.${permitNote(Permit, service)}`,
+    (found.length === 0 ? `${absent} Its removal was unfinished.` : `Removed ${gone}.`) +
+      permitNote(Permit, service),
     Ended.length > 0 &&
       `It was the last instance, so these callers lose it: ${printable(Ended.join(', '))}.`,
     Stay !== '' && !IsUnfinished && `Callers stay allowed, since ${printable(Stay)}.`,

@@ -16,9 +16,8 @@ import type { UnmetPort } from '../../model/federation/overview.ts';
 import type { DeclaredSidecar } from '../../model/fleet/declared-ports.ts';
 import { type HttpClient, UnexpectedStatusError } from '../../wire/http/client.ts';
 import type { Log } from '../../world/log/log.ts';
-import { type EndedCallers, NO_CALLERS } from './last-instance.ts';
+import type { EndedCallers } from './last-instance.ts';
 import { describeUnmet, type PortChanges } from './port-changes.ts';
-import type { UnfinishedRemovals } from './unfinished-removals.ts';
 
 const REQUEST_MS = 60 * SECOND_MS;
 
@@ -27,9 +26,8 @@ export interface PortKeeper {
   readonly datacenter: string;
   readonly log: Log;
   readonly signal: AbortSignal;
-  readonly unfinished: UnfinishedRemovals;
-  /** The present sidecars of the host. */
-  sidecars(): readonly OwnSidecar[];
+  /** The names of closed blocks whose callers or permit may be left, and that the host does not expose. */
+  listUnfinished(): Promise<readonly string[]>;
 }
 
 /** Resolves with all that is not as declared afterwards. One failure does not stop the other changes. */
@@ -48,20 +46,16 @@ export async function changePorts(
       unmet.push(describeUnmet('open', sidecar, describeRefusal(error)));
     });
   }
-  for (const service of await keeper.unfinished.list()) {
-    // An opening that has failed has written the present callers of its block, or will.
-    if (changes.open.some(exposes(service))) continue;
-    await endCallers(keeper, service).catch((error: unknown) => {
-      const What = `end the callers of ${service}`;
-      unmet.push({ What, Services: [service], Reason: describeRefusal(error) });
-    });
+  for (const service of await keeper.listUnfinished()) {
+    const Reason = await finishRemoval(keeper, service).catch(describeRefusal);
+    if (Reason)
+      unmet.push({
+        What: `end the callers and the permit of ${service}`,
+        Services: [service],
+        Reason,
+      });
   }
   return unmet;
-}
-
-function exposes(service: string) {
-  return ({ Kind, Service }: Pick<OwnSidecar, 'Kind' | 'Service'>) =>
-    Kind === 'expose' && Service === service;
 }
 
 function describeRefusal(error: unknown): string {
@@ -69,46 +63,37 @@ function describeRefusal(error: unknown): string {
 }
 
 async function remove(
-  { client, signal }: PortKeeper,
-  { Kind, Origin }: Pick<OwnSidecar, 'Kind' | 'Origin'>,
+  { client, log, signal }: PortKeeper,
+  { Kind, Service, Origin }: Pick<OwnSidecar, 'Kind' | 'Service' | 'Origin'>,
   name: string,
 ): Promise<EndedCallers> {
   const path = `/v1/agent/${Kind}/${name}?origin=${encodeURIComponent(Origin)}`;
   const answer = await client.expectOk({ method: 'DELETE', path, signal, timeoutMs: REQUEST_MS });
-  return JSON.parse(answer.body.toString('utf8'));
+  const callers: EndedCallers = JSON.parse(answer.body.toString('utf8'));
+  if (callers.Stay && !callers.IsUnfinished)
+    log.warn('callers of a removed service stay allowed', {
+      service: Service,
+      reason: callers.Stay,
+    });
+  return callers;
 }
 
 async function closeSidecar(keeper: PortKeeper, sidecar: OwnSidecar) {
-  const { log, unfinished } = keeper;
-  const { Kind, ID, Service, As } = sidecar;
-  // This comes first, since nothing else recalls the name after a crash in the middle.
-  if (Kind === 'expose') await unfinished.add(As);
-  const name = Kind === 'expose' ? Service : ID.slice('reach-'.length);
-  const { Stay: reason, IsUnfinished } = await remove(keeper, sidecar, name);
-  log.info('closed', { kind: Kind, service: Service, address: placeOf(sidecar) });
-  if (IsUnfinished) return unfinished.add(As);
-  if (Kind !== 'expose') return;
-  await unfinished.delete(As);
-  if (reason) log.warn('callers of a removed service stay allowed', { service: Service, reason });
+  const { Kind, ID, Service } = sidecar;
+  await remove(keeper, sidecar, Kind === 'expose' ? Service : ID.slice('reach-'.length));
+  keeper.log.info('closed', { kind: Kind, service: Service, address: placeOf(sidecar) });
 }
 
-/** Repeats the removal of a service whose port is closed. */
-async function endCallers(keeper: PortKeeper, service: string): Promise<void> {
-  if (!keeper.sidecars().some(exposes(service))) {
-    // With the origin of a block, the request is refused if a command exposes the name meanwhile.
-    const { Ended, Stay, IsUnfinished } = await remove(
-      keeper,
-      { Kind: 'expose', Origin: FILE_ORIGIN },
-      service,
-    ).catch((error: unknown) => {
-      if (error instanceof UnexpectedStatusError && error.status === 404) return NO_CALLERS;
-      throw error;
-    });
-    if (IsUnfinished) throw new Error(Stay);
-    if (Ended.length > 0)
-      keeper.log.info('ended the callers of a removed service', { service, callers: Ended });
-  }
-  await keeper.unfinished.delete(service);
+/** Repeats the removal of a block whose port is closed. Resolves with why it is still unfinished, if it is. */
+async function finishRemoval(keeper: PortKeeper, Service: string): Promise<string> {
+  // With the origin of a block, the request is refused if a command exposes the name meanwhile.
+  const block = { Kind: 'expose', Service, Origin: FILE_ORIGIN } as const;
+  const { Stay, IsUnfinished } = await remove(keeper, block, Service);
+  if (IsUnfinished) return Stay;
+  if ((await keeper.listUnfinished()).includes(Service))
+    return 'the primary has not deleted the permit';
+  keeper.log.info('finished the removal of a block', { service: Service });
+  return '';
 }
 
 async function openSidecar(

@@ -1,19 +1,22 @@
 /** Ends the intentions that an exposed service has owned, after its host has stopped exposing it or has lost its permit. */
 
-import { PERMISSION_DENIED } from '../../acl/errors.ts';
+import { isRefusal, PERMISSION_DENIED } from '../../acl/errors.ts';
 import { textOf } from '../../base/errors/text.ts';
 import { SECOND_MS } from '../../base/time.ts';
 import { disownCallers, entriesAt, readSources } from '../../federation/sites/peer-callers.ts';
 import { type HostUse, hostUseDescription } from '../../model/acl/host-access.ts';
+import { ACLAuthorizationRequest, RemoteACLAuthorizationRequest } from '../../model/acl/rpc.ts';
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
 import { callerText } from '../../model/intention/caller.ts';
 import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
 import { isUnknownMethod } from '../../rpc/errors.ts';
+import { RpcError } from '../../rpc/method.ts';
+import { ACL_AUTHORIZE } from '../../rpc/methods/acl.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
 import { HOST_DISOWN, HOST_KEEPERS } from '../../rpc/methods/permits.ts';
 import { findSilentParty } from '../../rpc/outcome.ts';
 import { within } from '../../world/within.ts';
-import type { Host, SidecarCaller } from './access.ts';
+import { fetchHostToken, type Host, type SidecarCaller } from './access.ts';
 
 /** A datacenter that takes longer counts as one that may have an instance. */
 const LOOK_MS = 3 * SECOND_MS;
@@ -35,34 +38,47 @@ interface Keeper {
   readonly isUnsure?: true;
 }
 
+/** The tokens that can read for a removal, beside the caller's. Each is empty if there is none. */
+export interface Readers {
+  /** That of the removed sidecar, if it is still valid. */
+  readonly sidecar: string;
+  /** The agent's own. With it, a host of `start` gets its token for DNS, which reads the whole catalog. */
+  readonly agent: string;
+}
+
+export function mayEndCallers({ may }: SidecarCaller, service: string): boolean {
+  return !may || may.allows('acl:write') || may.allows('intention:write', service);
+}
+
 /**
  * The host's block gives up its callers, and those of `expose -allow` go with the last instance and permit.
- * Never rejects, since the port is closed already, and can be repeated.
- * `sidecarToken` must still be valid. `Use` may name another host.
+ * Never rejects, since the port is closed already, and can be repeated. `Use` may name another host.
+ * Without `readers`, only the callers of the block end.
  */
 export async function endOwnedCallers(
   host: Host,
   caller: SidecarCaller,
   Use: HostUse,
-  sidecarToken: string,
+  readers?: Readers,
 ): Promise<EndedCallers> {
   const { Datacenter: datacenter, Node: node, Service: service } = Use;
   const { token: Token, may } = caller;
-  const mayEnd = !may || may.allows('acl:write') || may.allows('intention:write', service);
+  const mayEnd = mayEndCallers(caller, service);
   let isWriting = false;
   try {
     // A match would lack the intentions that a server has withdrawn only in memory, and they would stay stored.
     const all = await readSources(
-      entriesAt(host.rpc, host.agent.own.datacenter, sidecarToken),
+      entriesAt(host.rpc, host.agent.own.datacenter, readers?.sidecar || Token),
       service,
     );
     const findOwned = (owner: string) => all.filter((one) => listOwners(one).includes(owner));
-    const ofCommands = findOwned(COMMAND_OWNER).map(callerText);
+    const ofCommands = readers ? findOwned(COMMAND_OWNER).map(callerText) : [];
     const keeper =
-      ofCommands.length > 0 ? await findKeeper(host, caller, Use, sidecarToken) : undefined;
-    const Owners = [blockOwner(datacenter, node), ...(keeper ? [] : [COMMAND_OWNER])].filter(
-      (owner) => findOwned(owner).length > 0,
-    );
+      readers && ofCommands.length > 0 ? await findKeeper(host, caller, Use, readers) : undefined;
+    const Owners = [
+      ...[blockOwner(datacenter, node)].filter((owner) => findOwned(owner).length > 0),
+      ...(ofCommands.length > 0 && !keeper ? [COMMAND_OWNER] : []),
+    ];
     const staying = {
       Stay: keeper ? `${keeper.why}: ${ofCommands.join(', ')}` : '',
       IsUnfinished: mayEnd && keeper?.isUnsure === true,
@@ -103,19 +119,28 @@ export async function hasLostPermit({ rpc }: Host, Token: string, use: HostUse):
 }
 
 async function findKeeper(
-  { rpc, clock }: Host,
+  host: Host,
   { token, may }: SidecarCaller,
   own: HostUse,
-  Token: string,
+  { sidecar, agent }: Readers,
 ): Promise<Keeper | undefined> {
-  // The token of a permit reads the whole catalog. Any other may be shown only a part.
-  if (Token === token && may?.allows('node:read', '') === false)
-    return { why: 'this token cannot see whether it has other instances' };
+  const { rpc, clock } = host;
+  let Token = sidecar || token;
+  // The catalog does not say that it has left out what a token may not read.
+  if (Token === token && may?.allows('node:read-all') === false) {
+    try {
+      Token = (await fetchHostToken(host, '', agent)).SecretID;
+    } catch (error) {
+      if (!isRefusal(textOf(error)) && !isUnknownMethod(textOf(error))) throw error;
+      return { why: 'this token cannot see whether it has other instances', isUnsure: true };
+    }
+  }
   const datacenters = await rpc.call(
     CATALOG_LIST_DATACENTERS,
     CATALOG_LIST_DATACENTERS.request.zero(),
   );
   const look = async (Datacenter: string): Promise<readonly HostUse[]> => {
+    if (may !== undefined) await requireSight(rpc, Datacenter, Token, own.Service);
     const request = ServiceSpecificRequest.of({ Datacenter, ServiceName: own.Service, Token });
     const { ServiceNodes } = await rpc.call(CATALOG_SERVICE_NODES, request);
     return [...(ServiceNodes ?? [])].map(({ Node }) => ({ ...own, Datacenter, Node }));
@@ -139,9 +164,24 @@ async function findKeeper(
     const isRunning = Instances.some((use) => isSameUse(use, keeper));
     return { why: `${keeper.Node} has ${isRunning ? 'another instance' : 'a permit for it'}` };
   }
-  const silent = datacenters.find((_, at) => found[at]?.status === 'rejected');
-  if (silent === undefined) return undefined;
-  return { why: `${silent} does not say whether it has an instance`, isUnsure: true };
+  const at = found.findIndex(({ status }) => status === 'rejected');
+  const failed = found[at];
+  if (failed?.status !== 'rejected') return undefined;
+  const why = isRefusal(textOf(failed.reason))
+    ? `this token cannot see whether ${datacenters[at]} has an instance`
+    : `${datacenters[at]} does not say whether it has an instance`;
+  return { why, isUnsure: true };
+}
+
+/** A token may be local, or have its policies only in some datacenters. */
+async function requireSight(rpc: Host['rpc'], Datacenter: string, Token: string, service: string) {
+  const Requests = [
+    ACLAuthorizationRequest.of({ Resource: 'node', Segment: '', Access: 'read' }),
+    ACLAuthorizationRequest.of({ Resource: 'service', Segment: service, Access: 'read' }),
+  ];
+  const request = RemoteACLAuthorizationRequest.of({ Datacenter, Requests, Token });
+  const answers = await rpc.call(ACL_AUTHORIZE, request);
+  if (!answers.every(({ Allow }) => Allow)) throw new RpcError(PERMISSION_DENIED);
 }
 
 function isSameUse(one: HostUse, other: HostUse): boolean {

@@ -1,19 +1,23 @@
 /**
- * Remembers the names whose block a host has closed, until their callers are ended too. That needs the
- * primary, which may be away for longer than the agent runs. Each name is an empty file.
+ * Remembers the names whose sidecar a host has removed, until their callers and their permit are gone too.
+ * That needs the primary, which may be away for longer than the agent runs. Each is an empty file, `NAME.BY`.
  */
 
 import { textOf } from '../../base/errors/text.ts';
-import { ownNameViolation } from '../../model/acl/host-access.ts';
 import type { Log } from '../../world/log/log.ts';
 import type { Disk } from '../../world/world.ts';
+
+/** The agent repeats the removal of a block by itself. That of a command needs the rights of its user. */
+export type Remover = 'block' | 'command';
+
+const FILE_NAME = /^([\w-]{1,255})\.(block|command)$/;
 
 export class UnfinishedRemovals {
   readonly #disk: Disk;
   readonly #log: Log;
   /** Empty for an agent without a data directory. */
   readonly #folder: string;
-  readonly #names = new Set<string>();
+  readonly #names = new Map<string, Remover>();
   #isLoaded = false;
 
   constructor(disk: Disk, log: Log, dataDir: string) {
@@ -22,33 +26,36 @@ export class UnfinishedRemovals {
     this.#folder = dataDir && `${dataDir}/unfinished-removals`;
   }
 
-  async list(): Promise<readonly string[]> {
+  async read(): Promise<ReadonlyMap<string, Remover>> {
     if (!this.#isLoaded) {
       await this.#tryDisk(async () => {
         const has = await this.#disk.exists(this.#folder);
-        for (const name of has ? await this.#disk.list(this.#folder) : [])
-          if (ownNameViolation(name) === undefined) this.#names.add(name);
+        for (const file of has ? await this.#disk.list(this.#folder) : []) {
+          const [, name, by] = FILE_NAME.exec(file) ?? [];
+          if (name !== undefined) this.#names.set(name, by as Remover);
+        }
         this.#isLoaded = true;
       });
     }
-    return [...this.#names];
+    return new Map(this.#names);
   }
 
-  async add(name: string): Promise<void> {
-    if (this.#names.has(name)) return;
-    this.#names.add(name);
+  async add(name: string, by: Remover): Promise<void> {
+    if ((await this.read()).has(name)) return;
+    this.#names.set(name, by);
     await this.#tryDisk(async () => {
       await this.#disk.makeDirectory(this.#folder);
-      await this.#disk.writeFileAtomic(`${this.#folder}/${name}`, Buffer.alloc(0));
+      await this.#disk.writeFileAtomic(`${this.#folder}/${name}.${by}`, Buffer.alloc(0));
     });
   }
 
   async delete(name: string): Promise<void> {
+    const by = this.#names.get(name);
     if (this.#names.delete(name))
-      await this.#tryDisk(() => this.#disk.remove(`${this.#folder}/${name}`));
+      await this.#tryDisk(() => this.#disk.remove(`${this.#folder}/${name}.${by}`));
   }
 
-  /** A port must close on a full disk too. The names in memory then last until the agent stops. */
+  /** A port must close on a full or hung disk too. The names in memory then last until the agent stops. */
   async #tryDisk(work: () => Promise<void>): Promise<void> {
     if (this.#folder === '') return;
     await work().catch((error: unknown) => {

@@ -14,10 +14,11 @@ const Sources = [allowingSource({ Name: 'till', Peer: '' }, COMMAND_OWNER)];
 const entry = ServiceIntentions.of({ Kind: 'service-intentions', Name: 'db', Sources });
 const Entry = configEntryRow(encode(ServiceIntentions, entry));
 
-function removeBeside(others: readonly string[], lacking: string) {
+function removeBeside(others: readonly string[], lacking: string, Allow = true) {
   const replies: Readonly<Record<string, unknown>> = {
     'Catalog.ListDatacenters': ['east'],
     'Catalog.ServiceNodes': { ServiceNodes: others.map((Node) => ({ Node })) },
+    'ACL.Authorize': [{ Allow }, { Allow: true }],
     'ConfigEntry.Get': { Entry },
     'ConfigEntry.Delete': { Deleted: true },
   };
@@ -30,7 +31,7 @@ function removeBeside(others: readonly string[], lacking: string) {
   const may = { allows: (right: string) => right !== lacking } as unknown as Authorizer;
   const host = { rpc, clock: nodeClock, agent: { own: { node: 'app', datacenter: 'east' } } };
   const use = { Datacenter: 'east', Node: 'app', Service: 'db' };
-  return endOwnedCallers(host, { token: 'secret', may }, use, 'secret');
+  return endOwnedCallers(host, { token: 'secret', may }, use, { sidecar: 'secret', agent: '' });
 }
 
 test.each([
@@ -46,5 +47,16 @@ test.each([
     Ended: [],
     Stay: 'other has another instance: till',
     IsUnfinished: false,
+  });
+});
+
+test.each([
+  ['is denied a node', 'node:read-all', true],
+  ['has no rights in a datacenter', '', false],
+])('an empty catalog proves nothing to a token that %s', async (_, lacking, allows) => {
+  expect(await removeBeside([], lacking, allows)).toEqual({
+    Ended: [],
+    Stay: expect.stringMatching(/^this token cannot see .*: till$/),
+    IsUnfinished: true,
   });
 });

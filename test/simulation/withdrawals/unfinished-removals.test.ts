@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { SECOND_MS } from '../../../src/base/time.ts';
+import { ManagedNode } from '../../../src/federation/joining/node-folder.ts';
 import { useRepeatableSignatures, useSynchronousZlib } from '../../support/world/repeatable.ts';
 import { declarePorts } from '../sites/fleet-scene.ts';
 import { SiteScene } from '../sites/scene.ts';
@@ -20,7 +21,10 @@ async function startScene(blocks = '') {
     (await scene.json<{ SourceName: string }[]>(scene.hub, 'GET', '/v1/connect/intentions'))
       .map(({ SourceName }) => SourceName)
       .sort();
-  return { scene, west, succeed, listCallers };
+  const record = (await scene.simulation.settle(ManagedNode.open(west.files)))?.record;
+  // The rights that a command finds in the data directory of a secondary's server.
+  const atWest = (line: string) => scene.run(west, line, record?.replicationToken);
+  return { scene, west, succeed, listCallers, record, atWest };
 }
 
 test.each([
@@ -38,7 +42,7 @@ test.each([
     expect({ exit, text }).toEqual({ exit: 1, text: expect.stringContaining('west does not say') });
     expect(await listCallers()).toEqual(['till']);
 
-    const [, again = ''] = /When that is mended, run "mobius (.*)"/.exec(text) ?? [];
+    const [, again = ''] = /When that is mended, run "mobius ([^"]*)"/.exec(text) ?? [];
     expect(await scene.run(scene.hub, again)).toMatchObject({ exit: 1 });
     await west.start();
     await scene.eventually(() => succeed(again));
@@ -49,11 +53,11 @@ test.each([
 
 test('a removal at the wrong host ends no caller', LONG, async () => {
   const { scene, west, succeed, listCallers } = await startScene();
-  await succeed('permit -allow=till app-1 db');
+  await succeed('permit -allow=till hub-1 db');
   expect(await scene.run(scene.hub, 'expose -remove db')).toMatchObject({ exit: 1 });
   await scene.json(west, 'PUT', '/v1/agent/service/register', { Name: 'db' });
   await scene.simulation.run(5 * SECOND_MS);
-  await succeed('permit -remove app-1 db');
+  await succeed('permit -remove hub-1 db');
   // This instance has never needed a permit.
   const mistaken = await scene.run(scene.hub, 'permit -remove -datacenter=west west-1 db');
   expect(mistaken).toEqual({ exit: 1, text: expect.stringContaining('has no permit') });
@@ -77,4 +81,73 @@ test('the callers of a removed block end when the primary is back', LONG, async 
   await scene.simulation.run(60 * SECOND_MS);
   expect(await listCallers()).toEqual([]);
   expect(west.host.disk.files.filter((path) => path.includes('unfinished-removals/'))).toEqual([]);
+});
+
+test.each(['expose -remove db', 'reach -remove 7001'])(
+  'after %s without the primary, a repetition in the secondary ends the callers and the permit',
+  LONG,
+  async (line) => {
+    const { scene, west, succeed, listCallers, record, atWest } = await startScene();
+    await succeed('permit -allow=till -datacenter=west west-1 db');
+    const opening = line.startsWith('expose') ? 'expose db 5432' : 'reach -as=db mail 7001';
+    await scene.eventually(async () => expect(await atWest(opening)).toMatchObject({ exit: 0 }));
+    await scene.hub.stop();
+    expect((await atWest(line)).text).toContain('keeps its permit');
+    await scene.hub.start();
+    await scene.simulation.run(30 * SECOND_MS);
+    const again = 'expose -remove -if-exists db';
+    expect(await scene.run(west, again, record?.agentToken)).toEqual({
+      exit: 1,
+      text: expect.stringContaining('an earlier removal of db is unfinished'),
+    });
+    expect(await atWest(again)).toEqual({
+      exit: 0,
+      text: expect.stringContaining('lose it: till'),
+    });
+    expect(await listCallers()).toEqual([]);
+    expect((await scene.run(scene.hub, 'permit')).text).toContain('No host has a permit');
+  },
+);
+
+test('a token that sees only its own datacenter ends no caller of another', LONG, async () => {
+  const { scene, succeed, listCallers, atWest } = await startScene();
+  await succeed('permit -allow=till -datacenter=west west-1 db');
+  await scene.eventually(async () =>
+    expect(await atWest('expose db 5432')).toMatchObject({ exit: 0 }),
+  );
+  const Rules = `agent_prefix "" { policy = "write" } node_prefix "" { policy = "read" }
+    service_prefix "" { policy = "write", intentions = "write" }`;
+  await scene.json(scene.hub, 'PUT', '/v1/acl/policy', {
+    Name: 'near',
+    Rules,
+    Datacenters: ['hub'],
+  });
+  const { SecretID } = await scene.json(scene.hub, 'PUT', '/v1/acl/token', {
+    Policies: [{ Name: 'near' }],
+  });
+  await scene.simulation.run(5 * SECOND_MS);
+  expect(await scene.run(scene.hub, 'expose db 5432', SecretID)).toMatchObject({ exit: 0 });
+  expect(await scene.run(scene.hub, 'expose -remove db', SecretID)).toEqual({
+    exit: 1,
+    text: expect.stringContaining('this token cannot see whether west has an instance'),
+  });
+  expect(await listCallers()).toEqual(['till']);
+  expect(await atWest('permit -remove west-1 db')).toMatchObject({ exit: 0 });
+  expect(await listCallers()).toEqual([]);
+});
+
+test('a command does not inherit the callers of a block that is being removed', LONG, async () => {
+  const block = 'expose "db" { to = 5432, allow = ["till"] }';
+  const { scene, west, listCallers, atWest } = await startScene(block);
+  await scene.eventually(async () => expect(await listCallers()).toEqual(['till']));
+  await scene.simulation.run(10 * SECOND_MS);
+  await scene.hub.stop();
+  await west.stop();
+  await declarePorts(west, '').start();
+  await scene.simulation.run(90 * SECOND_MS);
+  await scene.hub.start();
+  await scene.eventually(async () =>
+    expect(await atWest('expose -allow=web db 5432')).toMatchObject({ exit: 0 }),
+  );
+  expect(await listCallers()).toEqual(['web']);
 });

@@ -1,18 +1,23 @@
 /**
  * Removes a sidecar of `expose` or `reach`, and then its callers and its permit. The port closes first,
- * since that must work without the servers. If the callers cannot be ended then, a repetition ends them.
+ * since that must work without the servers. If the rest fails, the agent notes the name, and a repetition does it.
  */
 
 import { namesUnknownToken } from '../../../acl/errors.ts';
 import { textOf } from '../../../base/errors/text.ts';
 import { lacksPermit, type SidecarCaller, useOf } from '../../../mesh/own/access.ts';
-import { type EndedCallers, endOwnedCallers, NO_CALLERS } from '../../../mesh/own/last-instance.ts';
+import {
+  type EndedCallers,
+  endOwnedCallers,
+  mayEndCallers,
+  NO_CALLERS,
+} from '../../../mesh/own/last-instance.ts';
 import { type RegisteredSidecar, registeredSidecars } from '../../../mesh/own/registrations.ts';
-import { ownNameViolation, PermitRequest } from '../../../model/acl/host-access.ts';
+import { CALLERS_MAY_STAY, PermitRequest } from '../../../model/acl/host-access.ts';
 import type { OwnSidecar } from '../../../model/catalog/own-sidecar.ts';
 import { bool, list, object, str } from '../../../model/json/output.ts';
 import { HOST_REVOKE } from '../../../rpc/methods/permits.ts';
-import type { HttpContext } from '../context.ts';
+import type { HttpContext, OwnSidecars } from '../context.ts';
 import { HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import { tokenOf } from '../options.ts';
 import { callerOf } from './own-sidecar-callers.ts';
@@ -30,6 +35,11 @@ export const removedJson = object<{ readonly Permit: string } & EndedCallers>({
   IsUnfinished: bool,
 });
 
+export function hostOf({ sidecars }: HttpContext): OwnSidecars {
+  if (sidecars === undefined) throw new HttpError(501, 'this request cannot be simulated');
+  return sidecars;
+}
+
 export function findSidecar({ local }: HttpContext, is: (one: OwnSidecar) => boolean) {
   return registeredSidecars(local.view()).find(is);
 }
@@ -38,13 +48,11 @@ export async function removeExposed(http: HttpRequest, context: HttpContext, nam
   const caller = await callerOf(http, context);
   const found = findSidecar(context, ({ Kind, As }) => Kind === 'expose' && As === name);
   if (found !== undefined) return remove(http, context, caller, found);
-  if (ownNameViolation(name) !== undefined) throw new HttpError(404, NO_SIDECAR);
-  // An earlier request may have failed after it had closed the port.
+  if (!(await hostOf(context).unfinished.read()).has(name)) throw new HttpError(404, NO_SIDECAR);
   requireControl(caller, { As: name });
-  const host = onBehalfOf(http, context);
-  const callers = await endOwnedCallers(host, caller, useOf(host, name), caller.token);
-  if (callers.Ended.length === 0 && !callers.IsUnfinished) throw new HttpError(404, NO_SIDECAR);
-  return jsonAnswer(removedJson.text({ Permit: '', ...callers }));
+  requireRightToEnd(caller, name);
+  const left = { Kind: 'expose', As: name, token: '' } as const;
+  return jsonAnswer(removedJson.text(await endGrants(http, context, caller, left)));
 }
 
 export async function removeReach(http: HttpRequest, context: HttpContext, port: string) {
@@ -63,28 +71,78 @@ async function remove(
   const note = sidecarNotes(http, context);
   requireControl(caller, found);
   requireOrigin(found, http.query.get('origin'));
-  const exposes = found.Kind === 'expose';
-  if (exposes && found.Instance === '') await context.local.deregisterService(found.Service);
+  const { unfinished } = hostOf(context);
+  const isLast = !findSidecar(context, ({ ID, As }) => As === found.As && ID !== found.ID);
+  // The last port of a name also finishes an earlier removal of its service.
+  const Kind = isLast && (await unfinished.read()).has(found.As) ? 'expose' : found.Kind;
+  // This comes first, since nothing else recalls the name after a crash in the middle.
+  if ((Kind === 'expose' || isLast) && mayEndCallers(caller, found.As))
+    await unfinished.add(found.As, found.Origin ? 'block' : 'command');
+  if (found.Kind === 'expose' && found.Instance === '')
+    await context.local.deregisterService(found.Service);
   await context.local.deregisterService(found.ID);
+  const removed = await endGrants(http, context, caller, { ...found, Kind });
+  note(found, 'removed');
+  return jsonAnswer(removedJson.text(removed));
+}
+
+/** Ends the callers and the permit of a sidecar that is gone. `token` is empty in a repetition. */
+async function endGrants(
+  http: HttpRequest,
+  context: HttpContext,
+  caller: SidecarCaller,
+  { Kind, As, token }: Pick<RegisteredSidecar, 'Kind' | 'As' | 'token'>,
+) {
+  const agent = context.acls?.tokens.secret('agent') ?? '';
   const host = onBehalfOf(http, context);
-  const endCallers = (token: string) => endOwnedCallers(host, caller, useOf(host, found.As), token);
-  const said = (Permit: string, callers: EndedCallers) => {
-    note(found, 'removed');
-    return jsonAnswer(removedJson.text({ Permit, ...callers }));
-  };
+  const endCallers = (sidecar: string) =>
+    endOwnedCallers(host, caller, useOf(host, As), { sidecar, agent });
   // A permit that was removed has taken the sidecar's token with it.
-  const isGone = await isUnknownToken(context, found.token);
-  const callers = exposes ? await endCallers(isGone ? caller.token : found.token) : NO_CALLERS;
-  const isUsed = findSidecar(context, ({ As }) => As === found.As) !== undefined;
-  if (caller.may === undefined || isUsed || found.token === caller.token) return said('', callers);
-  if (caller.may.allows('acl:write')) {
-    const permit = await revokePermit(http, context, found.As);
-    // The permit of a port of `reach` may have been the last one.
-    const mayBeLast = !exposes && permit === 'deleted';
-    return said(permit, mayBeLast ? await endCallers(caller.token) : callers);
+  const isGone = token === '' || (await isUnknownToken(context, token));
+  const isUsed = () => findSidecar(context, (one) => one.As === As) !== undefined;
+  // Another port of that name may belong to a service whose own removal is unfinished.
+  if (Kind === 'reach' && isUsed()) return { Permit: '', ...NO_CALLERS };
+  let callers = Kind === 'expose' ? await endCallers(isGone ? '' : token) : NO_CALLERS;
+  let Permit = '';
+  const mayRevoke = caller.may?.allows('acl:write') === true;
+  if (caller.may !== undefined && !isUsed() && token !== caller.token) {
+    if (mayRevoke) Permit = await revokePermit(http, context, As);
+    else if (!isGone || !(await lacksPermit(host, As, agent))) Permit = 'kept';
   }
-  const agentToken = context.acls?.tokens.secret('agent') ?? '';
-  return said(isGone && (await lacksPermit(host, found.As, agentToken)) ? '' : 'kept', callers);
+  // The permit of a port of `reach` may have been the last one.
+  if (Kind === 'reach' && Permit === 'deleted') callers = await endCallers('');
+  const isDone = !callers.IsUnfinished && !(mayRevoke && Permit === 'kept');
+  if (isDone && mayEndCallers(caller, As)) await hostOf(context).unfinished.delete(As);
+  return { Permit, ...callers };
+}
+
+/** A service that is exposed again must not inherit the callers of a block whose removal is unfinished. */
+export async function settleRemoval(
+  http: HttpRequest,
+  context: HttpContext,
+  caller: SidecarCaller,
+  name: string,
+): Promise<void> {
+  const { unfinished } = hostOf(context);
+  if ((await unfinished.read()).get(name) === 'block') {
+    requireRightToEnd(caller, name);
+    const host = onBehalfOf(http, context);
+    const { Stay } = await endOwnedCallers(host, caller, useOf(host, name));
+    if (Stay !== '')
+      throw new HttpError(
+        500,
+        `A removed block has exposed ${name}. ${CALLERS_MAY_STAY}${Stay}. Try again later.`,
+      );
+  }
+  await unfinished.delete(name);
+}
+
+function requireRightToEnd(caller: SidecarCaller, name: string): void {
+  if (mayEndCallers(caller, name)) return;
+  throw new HttpError(
+    403,
+    `Permission denied: an earlier removal of ${name} is unfinished, and its callers may stay allowed. To end them, use a token that may write its intentions.`,
+  );
 }
 
 async function isUnknownToken({ acls }: HttpContext, secret: string): Promise<boolean> {

@@ -60,7 +60,7 @@ import { jsonOf } from '../../../model/json/record-output.ts';
 import { CLAIMED } from '../../../model/remedy.ts';
 import { ONLY_READS, phrase } from '../../../rpc/effect.ts';
 import { OPERATOR_CALL_HEALTH } from '../../../rpc/methods/overview.ts';
-import type { HttpContext, OwnSidecars } from '../context.ts';
+import type { HttpContext } from '../context.ts';
 import type { AllRoutes } from '../inner-read.ts';
 import { badRequest, HttpError, type HttpRequest, jsonAnswer } from '../message.ts';
 import { routesOf } from '../operation.ts';
@@ -86,10 +86,12 @@ import {
 import { freeSidecarPort, inTurn, portProblem } from './own-sidecar-ports.ts';
 import {
   findSidecar,
+  hostOf,
   removedJson,
   removeExposed,
   removeReach,
   revokePermit,
+  settleRemoval,
 } from './own-sidecar-removal.ts';
 import { otherHost, requireControl, requireNearOrKnown } from './own-sidecar-rights.ts';
 import { withStatus } from './permits.ts';
@@ -165,11 +167,6 @@ export function ownSidecarRoutes(all: AllRoutes) {
   );
 }
 
-function hostOf({ sidecars }: HttpContext): OwnSidecars {
-  if (sidecars === undefined) throw new HttpError(501, 'this request cannot be simulated');
-  return sidecars;
-}
-
 function refuse(...violations: readonly (string | undefined)[]): void {
   const found = violations.find((one) => one !== undefined);
   if (found !== undefined) throw badRequest(found);
@@ -235,6 +232,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     requireUnused(context, ...(Instance ? [] : [Service]), `${Service}-sidecar-proxy`);
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
+    await settleRemoval(http, context, caller, Service);
   }
   const kind = {
     IsBlock: body.Origin !== '',

@@ -63,7 +63,10 @@ export const HOST_PERMIT_ROUTES = routesOf({
         token: Token,
         ...(context.acls && { may: await context.acls.resolve(Token) }),
       };
-      const { Ended, Stay, IsUnfinished } = await endOwnedCallers(host, caller, request.Use, Token);
+      const { Ended, Stay, IsUnfinished } = await endOwnedCallers(host, caller, request.Use, {
+        sidecar: '',
+        agent: context.acls?.tokens.secret('agent') ?? '',
+      });
       if (IsUnfinished) throw new HttpError(500, CALLERS_MAY_STAY + Stay);
       return jsonAnswer(bool.text(existed || Ended.length > 0));
     },
