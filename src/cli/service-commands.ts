@@ -83,7 +83,7 @@ export async function describeKeptCallers(api: AgentApi, service: string): Promi
 
 /** The end of a removal whose callers may stay. `again` is the command that ends them. */
 export function reportUnfinished(why: string, again: ShellCommand): Change {
-  const note = `${CALLERS_MAY_STAY}${why}. When that is mended, run ${inSentence(again)} at the same agent, with the same rights.`;
+  const note = `${CALLERS_MAY_STAY}${why}. When that is mended, run ${inSentence(again)} at the same agent, with at least the same rights.`;
   return { changed: true, note, exitCode: 1 };
 }
 

@@ -21,6 +21,8 @@ import { fetchHostToken, type Host, type SidecarCaller } from './access.ts';
 /** A datacenter that takes longer counts as one that may have an instance. */
 const LOOK_MS = 3 * SECOND_MS;
 
+const BLIND = 'only a global token that reads all nodes can see whether';
+
 export interface EndedCallers {
   /** The callers whose intentions were deleted. */
   readonly Ended: readonly string[];
@@ -132,7 +134,7 @@ async function findKeeper(
       Token = (await fetchHostToken(host, '', agent)).SecretID;
     } catch (error) {
       if (!isRefusal(textOf(error)) && !isUnknownMethod(textOf(error))) throw error;
-      return { why: 'this token cannot see whether it has other instances', isUnsure: true };
+      return { why: `${BLIND} it has other instances`, isUnsure: true };
     }
   }
   const datacenters = await rpc.call(
@@ -168,7 +170,7 @@ async function findKeeper(
   const failed = found[at];
   if (failed?.status !== 'rejected') return undefined;
   const why = isRefusal(textOf(failed.reason))
-    ? `this token cannot see whether ${datacenters[at]} has an instance`
+    ? `${BLIND} ${datacenters[at]} has an instance`
     : `${datacenters[at]} does not say whether it has an instance`;
   return { why, isUnsure: true };
 }

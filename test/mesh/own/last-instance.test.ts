@@ -56,7 +56,7 @@ test.each([
 ])('an empty catalog proves nothing to a token that %s', async (_, lacking, allows) => {
   expect(await removeBeside([], lacking, allows)).toEqual({
     Ended: [],
-    Stay: expect.stringMatching(/^this token cannot see .*: till$/),
+    Stay: expect.stringMatching(/^only a global token .*: till$/),
     IsUnfinished: true,
   });
 });

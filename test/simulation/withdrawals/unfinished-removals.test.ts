@@ -93,6 +93,8 @@ test.each(['expose -remove db', 'reach -remove 7001'])(
     await scene.eventually(async () => expect(await atWest(opening)).toMatchObject({ exit: 0 }));
     await scene.hub.stop();
     expect((await atWest(line)).text).toContain('keeps its permit');
+    // An attempt to take the removal back fails too, and must not make the agent forget it.
+    expect(await atWest('expose db 5432')).toMatchObject({ exit: 1 });
     await scene.hub.start();
     await scene.simulation.run(30 * SECOND_MS);
     const again = 'expose -remove -if-exists db';
@@ -129,7 +131,7 @@ test('a token that sees only its own datacenter ends no caller of another', LONG
   expect(await scene.run(scene.hub, 'expose db 5432', SecretID)).toMatchObject({ exit: 0 });
   expect(await scene.run(scene.hub, 'expose -remove db', SecretID)).toEqual({
     exit: 1,
-    text: expect.stringContaining('this token cannot see whether west has an instance'),
+    text: expect.stringContaining('all nodes can see whether west has an instance'),
   });
   expect(await listCallers()).toEqual(['till']);
   expect(await atWest('permit -remove west-1 db')).toMatchObject({ exit: 0 });
@@ -149,5 +151,18 @@ test('a command does not inherit the callers of a block that is being removed', 
   await scene.eventually(async () =>
     expect(await atWest('expose -allow=web db 5432')).toMatchObject({ exit: 0 }),
   );
+  expect(await listCallers()).toEqual(['web']);
+});
+
+test('a service does not inherit the callers of its unfinished removal', LONG, async () => {
+  const { scene, listCallers, atWest } = await startScene();
+  await scene.eventually(async () =>
+    expect(await atWest('expose -allow=till db 5432')).toMatchObject({ exit: 0 }),
+  );
+  await scene.hub.stop();
+  expect(await atWest('expose -remove db')).toMatchObject({ exit: 1 });
+  await scene.hub.start();
+  await scene.simulation.run(30 * SECOND_MS);
+  expect(await atWest('expose -allow=web db 5432')).toMatchObject({ exit: 0 });
   expect(await listCallers()).toEqual(['web']);
 });

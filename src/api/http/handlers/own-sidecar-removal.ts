@@ -116,17 +116,20 @@ async function endGrants(
   return { Permit, ...callers };
 }
 
-/** A service that is exposed again must not inherit the callers of a block whose removal is unfinished. */
-export async function settleRemoval(
+/**
+ * Ends what an unfinished removal has left, before the name is exposed again. The callers of a block must go.
+ * Those of `-allow` stay while another host may serve them, as they do for any new instance.
+ */
+export async function endFormerCallers(
   http: HttpRequest,
   context: HttpContext,
   caller: SidecarCaller,
   name: string,
 ): Promise<void> {
-  const { unfinished } = hostOf(context);
-  if ((await unfinished.read()).get(name) === 'block') {
+  const by = (await hostOf(context).unfinished.read()).get(name);
+  const host = onBehalfOf(http, context);
+  if (by === 'block') {
     requireRightToEnd(caller, name);
-    const host = onBehalfOf(http, context);
     const { Stay } = await endOwnedCallers(host, caller, useOf(host, name));
     if (Stay !== '')
       throw new HttpError(
@@ -134,7 +137,9 @@ export async function settleRemoval(
         `A removed block has exposed ${name}. ${CALLERS_MAY_STAY}${Stay}. Try again later.`,
       );
   }
-  await unfinished.delete(name);
+  if (by === undefined || !mayEndCallers(caller, name)) return;
+  const agent = context.acls?.tokens.secret('agent') ?? '';
+  await endOwnedCallers(host, caller, useOf(host, name), { sidecar: '', agent });
 }
 
 function requireRightToEnd(caller: SidecarCaller, name: string): void {

@@ -85,13 +85,13 @@ import {
 } from './own-sidecar-places.ts';
 import { freeSidecarPort, inTurn, portProblem } from './own-sidecar-ports.ts';
 import {
+  endFormerCallers,
   findSidecar,
   hostOf,
   removedJson,
   removeExposed,
   removeReach,
   revokePermit,
-  settleRemoval,
 } from './own-sidecar-removal.ts';
 import { otherHost, requireControl, requireNearOrKnown } from './own-sidecar-rights.ts';
 import { withStatus } from './permits.ts';
@@ -232,7 +232,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     requireUnused(context, ...(Instance ? [] : [Service]), `${Service}-sidecar-proxy`);
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
-    await settleRemoval(http, context, caller, Service);
+    await endFormerCallers(http, context, caller, Service);
   }
   const kind = {
     IsBlock: body.Origin !== '',
@@ -251,6 +251,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
       'replace',
     );
   }).catch(cleanUp(http, context, { Service, access, Allow }));
+  await host.unfinished.delete(Service);
   note(
     { Kind: 'expose', As: Service, Service, Datacenter: '', ...place },
     { allow: Allow, check: chosen, from: body.From, proxyProtocol: body.ProxyProtocol },
