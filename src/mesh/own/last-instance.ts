@@ -130,11 +130,14 @@ async function findKeeper(
   let Token = sidecar || token;
   // The catalog does not say that it has left out what a token may not read.
   if (Token === token && may?.allows('node:read-all') === false) {
+    const blind = { why: `${BLIND} it has other instances`, isUnsure: true } as const;
+    // The request may make that token, which is of no use to a caller that can end nothing.
+    if (!mayEndCallers({ token, may }, own.Service)) return blind;
     try {
       Token = (await fetchHostToken(host, '', agent)).SecretID;
     } catch (error) {
       if (!isRefusal(textOf(error)) && !isUnknownMethod(textOf(error))) throw error;
-      return { why: `${BLIND} it has other instances`, isUnsure: true };
+      return blind;
     }
   }
   const datacenters = await rpc.call(

@@ -217,7 +217,9 @@ test.each(seeds([1]))('a client agent, seed %i', { timeout: 600_000 }, async (se
   await app.ask('DELETE', '/v1/agent/expose/api');
   await hub.at.until(token, '/v1/catalog/services?dc=shop', (text) => !text.includes('api'));
   expect((await hub.ask('DELETE', '/v1/agent/reach/7000')).text).toContain('deleted');
-  expect(await hostTokens()).toEqual([]);
+  // These hosts run no DNS. The server has fetched that token to look for other instances of `api`.
+  const left = (await hostTokens()).map(({ Description }) => Description);
+  expect(left).toEqual(['Datacenter shop: dns on shop-1']);
 });
 
 test('calls go on while a rotation deletes the tokens of sidecars twice', {
