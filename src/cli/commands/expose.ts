@@ -295,10 +295,10 @@ function finishRemoval(name: string) {
   return mobius('expose', { remove: true, 'if-exists': true }, name);
 }
 
-/** The agent removes a sidecar before its callers and its permit. */
-export function failWithPermitNote(cause: unknown, name: string): never {
+/** The agent removes a sidecar before its callers and its permit. `more` adds a sentence. */
+export function failWithPermitNote(cause: unknown, name: string, more = ''): never {
   if (cause instanceof UnexpectedStatusError && cause.status < 500) throw cause;
-  const note = `Even if the sidecar is gone, the host may keep its permit for ${name}, and the callers may stay allowed, until you run ${inSentence(finishRemoval(name))}.`;
+  const note = `Even if the sidecar is gone, the host may keep its permit for ${name}: see "mobius permit".${more}`;
   throw new CommandError(`${textOf(cause)}\n${note}`, { cause });
 }
 
@@ -315,7 +315,8 @@ async function unexpose(api: AgentApi, flags: Flags): Promise<Reported> {
   const removed = await api
     .read('DELETE /v1/agent/expose/{service}', { service })
     .catch((error: unknown) => {
-      if (found.length > 0) return failWithPermitNote(error, service);
+      const more = ` Its callers may stay allowed until you run ${inSentence(finishRemoval(service))}.`;
+      if (found.length > 0) return failWithPermitNote(error, service, more);
       if (error instanceof UnexpectedStatusError && error.status === 404) return undefined;
       throw error;
     });
