@@ -7,6 +7,7 @@ import { isRefusal } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import { decodeFile } from '../base/text/file.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
+import { LACKS_WITHDRAWAL } from '../rpc/errors.ts';
 import {
   type OperationKey,
   placed,
@@ -23,6 +24,7 @@ import {
 import { codeOf } from '../world/errors.ts';
 import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
+import { BEHIND_ADVICE, withDiagnosisToken } from './behind-server.ts';
 import { type CommandClient, CommandError, type Run, type Terminal } from './command.ts';
 import {
   type Connection,
@@ -210,6 +212,10 @@ async function readTree(disk: Disk, path: string): Promise<string> {
 const WITHOUT_LEADER =
   'The server that was asked follows no leader. It may be cut off or have a full disk, or too few servers may run. Run "mobius status" for the cause, or repeat this command on another host.';
 
+function adviceWithoutLeader(said: string): string {
+  return said.includes(LACKS_WITHDRAWAL) ? BEHIND_ADVICE : WITHOUT_LEADER;
+}
+
 /** Opens the API for `work`. If the agent is absent or refuses, the error says what was used. */
 export async function usingAgent<T>(
   invocation: Invocation,
@@ -229,7 +235,10 @@ export async function usingAgent<T>(
     writes: new WriteOutcome(connection.url),
   };
   const { flags } = invocation;
-  const api = apiOf(client, connection, seen, {
+  const asking = connection.diagnosisToken
+    ? withDiagnosisToken(client, connection.diagnosisToken, invocation.terminal)
+    : client;
+  const api = apiOf(asking, connection, seen, {
     dc: flags.has('datacenter') ? flags.string('datacenter') : undefined,
     stale: flags.has('stale') ? flags.bool('stale') : undefined,
   });
@@ -252,7 +261,7 @@ export async function usingAgent<T>(
     const start = seen.isAbsent && !connection.session && NO_AGENT;
     const doubt = !invocation.terminal.onlyReads && seen.writes.describeDoubt();
     const names = hasNoPath && (await otherNames(api, datacenter));
-    const leader = said.includes('No cluster leader') && WITHOUT_LEADER;
+    const leader = said.includes('No cluster leader') && adviceWithoutLeader(said);
     const text = [said, doubt, start, leader, names, source, origin].filter(Boolean).join('\n');
     throw text === textOf(error) ? error : new CommandError(text, { cause: error });
   } finally {

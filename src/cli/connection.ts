@@ -41,6 +41,8 @@ export interface Connection {
   readonly token: string;
   /** Set if the token is that of the data directory. */
   readonly tokenFile?: string;
+  /** Set beside `tokenFile` for a command that only reads: a server that is behind takes only this one. */
+  readonly diagnosisToken?: string;
   /** Set if the agent is that of a data directory of `start`, and belongs to a federation. */
   readonly isStarted?: true;
   /** A sentence on what was taken from the data directory. Absent if there is no node. */
@@ -98,9 +100,10 @@ export async function connectionOf(invocation: Invocation): Promise<Connection> 
     };
   }
   const diagnoses = token === undefined && invocation.token === undefined && terminal.onlyReads;
-  if (diagnoses && node.token === '' && node.agentToken !== '') {
+  const diagnosis = diagnoses && node.agentToken !== '' ? diagnosisToken(node.agentToken) : '';
+  if (diagnosis !== '' && node.token === '') {
     const origin = `${agent} with the diagnosis token of that node.`;
-    return { url, token: diagnosisToken(node.agentToken), isStarted: true, origin };
+    return { url, token: diagnosis, isStarted: true, origin };
   }
   if (token !== undefined || invocation.token === 'named' || node.token === '') {
     return { url, token: '', isStarted: true, origin: `${agent} without a token.` };
@@ -109,6 +112,7 @@ export async function connectionOf(invocation: Invocation): Promise<Connection> 
     url,
     token: node.token,
     tokenFile: node.tokenFile,
+    ...(diagnosis !== '' && { diagnosisToken: diagnosis }),
     isStarted: true,
     origin: `${agent} with the token in ${node.tokenFile}.`,
   };

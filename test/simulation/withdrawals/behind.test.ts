@@ -39,6 +39,11 @@ describe.each(seeds([1], [2, 3]))('seed %i', (seed) => {
   test.each(SITUATIONS.filter((name) => !isSlow(name)))('%s', (name) => expectToPass(seed, name));
 });
 
+// The third seed cuts off the first server, whose commands send the management token.
+test.runIf(!seeds([1], [2, 3]).includes(3))('the first server says why it is behind', () =>
+  expectToPass(3, 'cut-off-server'),
+);
+
 test('a device that moves to another group keeps its calls', () => expectPlayed(1, moveDevice));
 
 test('a removed device leaves no intention for the next holder of its name', () =>

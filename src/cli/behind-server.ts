@@ -1,0 +1,44 @@
+/**
+ * A server that lacks a withdrawal refuses the management token too, since that may be what was
+ * withdrawn. It still takes the diagnosis token, so its host can find out what is wrong.
+ */
+
+import { LACKS_WITHDRAWAL } from '../rpc/errors.ts';
+import type { HttpAnswer } from '../wire/http/client.ts';
+import type { CommandClient, Terminal } from './command.ts';
+
+const FORBIDDEN = 403;
+
+const NOTE =
+  'The server refuses the management token until it has a withdrawal that it lacks. This shows only what the diagnosis token may read.';
+
+/** The next step after the refusal of such a server. */
+export const BEHIND_ADVICE =
+  'Repeat this command on another host. For the cause, run "mobius status" on the host of that server, and name no token.';
+
+function isBehind({ status, body }: HttpAnswer): boolean {
+  return status > FORBIDDEN && body.includes(LACKS_WITHDRAWAL);
+}
+
+/** The same client, which repeats a request that such a server has refused with the diagnosis token. */
+export function withDiagnosisToken(
+  client: CommandClient,
+  token: string,
+  terminal: Terminal,
+): CommandClient {
+  let hasSaidSo = false;
+  return {
+    async request(request) {
+      const first = await client.request(request);
+      if (!isBehind(first)) return first;
+      const second = await client.request({ ...request, token });
+      if (second.status === FORBIDDEN || isBehind(second)) return first;
+      if (!hasSaidSo) terminal.err(`${NOTE}\n`);
+      hasSaidSo = true;
+      return second;
+    },
+    stream: (...asked) => client.stream(...asked),
+    upload: (...asked) => client.upload(...asked),
+    close: () => client.close(),
+  };
+}
