@@ -46,8 +46,9 @@ export class Candidates {
     const { turn } = count;
     const inTurn = (addresses: readonly Address[]) =>
       this.#failedLast(rotated(addresses, turn), nowMs);
+    // In plain turns, the few dials of a caller that shares connections find each instance.
     const first =
-      weights === undefined
+      weights === undefined || weights.every((weight) => weight === weights[0])
         ? inTurn(healthy)
         : this.weighted(healthy, weights, (turn * GOLDEN_RATIO) % 1, nowMs);
     return [...first, ...inTurn(unhealthy)];

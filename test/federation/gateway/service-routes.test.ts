@@ -133,6 +133,15 @@ it('spreads connections by weight, whatever other routes do in between', async (
   expect(Math.abs(first.filter((port) => port === 1).length - 300)).toBeLessThan(5);
 });
 
+it('leads any three successive connections to three instances of equal weight', async () => {
+  const { routes } = started({ api: [1, 2, 3].map((port) => instance(port)) });
+  const route = (await routes.find(`api${SUFFIX}`)) as Route;
+  const candidates = new Candidates();
+  const first = Array.from({ length: 30 }, () => candidates.order(route, 0)[0]?.port);
+  for (let at = 3; at <= first.length; at += 1)
+    expect(first.slice(at - 3, at).sort()).toEqual([1, 2, 3]);
+});
+
 it('leaves half of the connections to the agent free for the needs of servers', async () => {
   const ends: (() => void)[] = [];
   const expectOk = () =>
