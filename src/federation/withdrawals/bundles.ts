@@ -1,9 +1,9 @@
 /**
- * Stores many entries of the ledger in one row. One write can delete thousands of intentions, and a write to
+ * Stores many entries of the ledger in one row. One write can delete thousands of intentions or exports, and a write to
  * raft for each of them would keep the leader busy for more than a second.
  */
 
-import type { Withdrawal } from '../../model/withdrawals/withdrawal.ts';
+import type { Withdrawal, WithdrawalKind } from '../../model/withdrawals/withdrawal.ts';
 
 /** An entry, or with `Names` a **bundle**: entries that differ only in their names. A bundle never changes. */
 export type StoredEntry = Withdrawal & { readonly Names?: readonly string[] };
@@ -13,13 +13,17 @@ const NAMES_MIN = 64;
 /** Keeps a row, and so its entry in raft's log, small. */
 const NAMES_MAX = 256;
 
-/** The only kind whose entries come in such numbers, and whose readers look into bundles. */
-export const BUNDLED_KIND = 'intention';
+/** The kinds whose entries come in such numbers. Only their readers look into bundles. */
+export const BUNDLED_KINDS: ReadonlySet<WithdrawalKind> = new Set([
+  'intention',
+  'export',
+  'device',
+]);
 
 export function toBundles(entries: readonly Withdrawal[]): readonly StoredEntry[] {
   const groups = Map.groupBy(entries, (one) =>
-    one.Kind === BUNDLED_KIND
-      ? [one.AtMs, one.UntilMs, one.IsRevived, one.Detail, one.Origin].join(' ')
+    BUNDLED_KINDS.has(one.Kind)
+      ? [one.Kind, one.AtMs, one.UntilMs, one.IsRevived, one.Detail, one.Origin].join(' ')
       : one,
   );
   return [...groups.values()].flatMap((group): readonly StoredEntry[] => {

@@ -14,7 +14,7 @@ import { systemMetadataTable } from '../../state/store/tables.ts';
 import type { StoreReader } from '../../state/store/view.ts';
 import { digestOf } from '../members/digest.ts';
 import type { WriteCommand } from '../replication/identity.ts';
-import { BUNDLED_KIND, entriesIn, openBundle, type StoredEntry, toBundles } from './bundles.ts';
+import { BUNDLED_KINDS, entriesIn, openBundle, type StoredEntry, toBundles } from './bundles.ts';
 
 /** So many writes wait for raft at once, and so share one flush of the disk. */
 const WRITES_AT_ONCE = 256;
@@ -29,12 +29,12 @@ function rowOf({ Kind, Name }: Subject) {
   return ROWS.withdrawals.at(`${Kind}-${digestOf(Name)}`);
 }
 
-const BUNDLES = `${BUNDLED_KIND}-bundle-`;
+const bundlePrefix = (kind: WithdrawalKind): string => `${kind}-bundle-`;
 
 function rowOfStored(stored: StoredEntry) {
   if (stored.Names === undefined) return rowOf(stored);
   const content = [stored.Names, stored.Detail, stored.Origin, rankOf(stored)];
-  return ROWS.withdrawals.at(BUNDLES + digestOf(JSON.stringify(content)));
+  return ROWS.withdrawals.at(bundlePrefix(stored.Kind) + digestOf(JSON.stringify(content)));
 }
 
 function readRows(reader: StoreReader, prefix: string) {
@@ -49,12 +49,12 @@ function readRows(reader: StoreReader, prefix: string) {
 function listHolding(stored: readonly StoredEntry[]): readonly Withdrawal[] {
   if (stored.every(({ Names }) => Names === undefined)) return stored;
   const entries = stored.flatMap(entriesIn);
-  const latest = new Map<string, Withdrawal>();
+  const latest = new Map([...BUNDLED_KINDS].map((kind) => [kind, new Map<string, Withdrawal>()]));
   for (const one of entries) {
-    if (one.Kind === BUNDLED_KIND && overrules(one, latest.get(one.Name) ?? null))
-      latest.set(one.Name, one);
+    const ofKind = latest.get(one.Kind);
+    if (ofKind && overrules(one, ofKind.get(one.Name) ?? null)) ofKind.set(one.Name, one);
   }
-  return entries.filter((one) => one.Kind !== BUNDLED_KIND || latest.get(one.Name) === one);
+  return entries.filter((one) => (latest.get(one.Kind)?.get(one.Name) ?? one) === one);
 }
 
 /** The entries of one kind or of all, in the order in which they were stored, with the latest one's index. */
@@ -79,12 +79,13 @@ export function findEntry(reader: StoreReader, Kind: WithdrawalKind, Name: strin
 
 /** For many questions to one state, since it reads the bundles only once. */
 export function entryFinder(reader: StoreReader): (subject: Subject) => Withdrawal | null {
-  let bundles: readonly ReadonlyMap<string, Withdrawal>[] | undefined;
+  const opened = new Map<WithdrawalKind, readonly ReadonlyMap<string, Withdrawal>[]>();
+  const open = (kind: WithdrawalKind) =>
+    readRows(reader, bundlePrefix(kind)).stored.map(openBundle);
   return (subject) => {
     let latest: Withdrawal | null = checkedRecordIn(reader, rowOf(subject));
-    if (subject.Kind !== BUNDLED_KIND) return latest;
-    bundles ??= readRows(reader, BUNDLES).stored.map(openBundle);
-    for (const bundle of bundles) {
+    if (!BUNDLED_KINDS.has(subject.Kind)) return latest;
+    for (const bundle of opened.getOrInsertComputed(subject.Kind, open)) {
       const other = bundle.get(subject.Name);
       if (other !== undefined && overrules(other, latest)) latest = other;
     }

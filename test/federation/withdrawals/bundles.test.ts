@@ -11,7 +11,7 @@ import {
   readLedger,
   recordWithdrawals,
 } from '../../../src/federation/withdrawals/ledger.ts';
-import type { Withdrawal } from '../../../src/model/withdrawals/withdrawal.ts';
+import type { Withdrawal, WithdrawalKind } from '../../../src/model/withdrawals/withdrawal.ts';
 import type { CommandResult } from '../../../src/state/fsm/commands.ts';
 import type { RaftApply } from '../../../src/state/fsm/raft-apply.ts';
 import { StoreHarness } from '../../support/store/store-harness.ts';
@@ -27,17 +27,31 @@ function createLedger() {
     record: (entries: readonly Withdrawal[]) => recordWithdrawals(write, view(), entries),
     prune: (nowMs: number, seen = view()) => pruneLedger(write, seen, nowMs),
     digest: () => digestOfLedger(readLedger(view()).result),
-    countRows: () => countEntries(view(), 'intention'),
+    countRows: (kind: WithdrawalKind) => countEntries(view(), kind),
   };
 }
 
-function entriesOf(first: number, count: number, AtMs: number, IsRevived: boolean) {
-  const shared = { Kind: 'intention', Origin: 'east', AtMs, UntilMs, IsRevived, Detail: '' };
+const NUMEROUS = ['intention', 'export', 'device'] as const;
+
+function entriesOf(
+  first: number,
+  count: number,
+  AtMs: number,
+  IsRevived: boolean,
+  Kind: WithdrawalKind = 'intention',
+) {
+  const shared = { Kind, Origin: 'east', AtMs, UntilMs, IsRevived, Detail: '' };
   return Array.from({ length: count }, (_, at) => ({ ...shared, Name: `caller-${first + at}` }));
 }
 
 const anyWrite = fc
-  .tuple(fc.nat(100), fc.constantFrom(1, 3, 70, 300), fc.nat(5), fc.boolean())
+  .tuple(
+    fc.nat(100),
+    fc.constantFrom(1, 3, 70, 300),
+    fc.nat(5),
+    fc.boolean(),
+    fc.constantFrom('intention', 'export', 'token'),
+  )
   .map((choices) => entriesOf(...choices));
 
 test('writes of any size and order give what single entries give', async () => {
@@ -57,15 +71,28 @@ test('writes of any size and order give what single entries give', async () => {
   await fc.assert(property, { numRuns: 25 });
 });
 
-test('ten thousand deletions take 40 rows, which go when they are overruled or over', async () => {
+test.each(NUMEROUS)(
+  'ten thousand %ss take 40 rows, until they are overruled or over',
+  async (kind) => {
+    const ledger = createLedger();
+    await ledger.record(entriesOf(0, 10_240, 1, false, kind));
+    expect(ledger.countRows(kind)).toBe(40);
+    await ledger.record(entriesOf(0, 10_240, 2, true, kind));
+    await ledger.prune(0);
+    expect(ledger.countRows(kind)).toBe(40);
+    await ledger.prune(UntilMs);
+    expect(ledger.countRows(kind)).toBe(0);
+  },
+);
+
+test('entries of two kinds with the same names and times stay apart', async () => {
   const ledger = createLedger();
-  await ledger.record(entriesOf(0, 10_240, 1, false));
-  expect(ledger.countRows()).toBe(40);
-  await ledger.record(entriesOf(0, 10_240, 2, true));
+  const both = [...entriesOf(0, 100, 1, false), ...entriesOf(0, 100, 1, false, 'export')];
+  await ledger.record(both);
+  const granted = entriesOf(0, 100, 2, true, 'export');
+  await ledger.record(granted);
   await ledger.prune(0);
-  expect(ledger.countRows()).toBe(40);
-  await ledger.prune(UntilMs);
-  expect(ledger.countRows()).toBe(0);
+  expect(readLedger(ledger.view()).result).toEqual([...both.slice(0, 100), ...granted]);
 });
 
 test('a withdrawal that is stored while the ledger is pruned stays', async () => {
