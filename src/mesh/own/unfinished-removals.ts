@@ -26,18 +26,23 @@ export class UnfinishedRemovals {
     this.#folder = dataDir && `${dataDir}/unfinished-removals`;
   }
 
+  /** The names that are known, which are not all while the folder cannot be read. */
   async read(): Promise<ReadonlyMap<string, Remover>> {
-    if (!this.#isLoaded) {
-      await this.#tryDisk(async () => {
-        const has = await this.#disk.exists(this.#folder);
-        for (const file of has ? await this.#disk.list(this.#folder) : []) {
-          const [, name, by] = FILE_NAME.exec(file) ?? [];
-          if (name !== undefined) this.#names.set(name, by as Remover);
-        }
-        this.#isLoaded = true;
+    await this.#tryDisk(() => this.#load());
+    return new Map(this.#names);
+  }
+
+  /** Unlike `read`, this rejects if the folder cannot be read, and may have the name. */
+  async has(name: string): Promise<boolean> {
+    if (this.#folder !== '' && !this.#names.has(name)) {
+      await this.#load().catch((cause: unknown) => {
+        throw new Error(
+          `An earlier removal of ${name} may be unfinished, but ${this.#folder} cannot be read: ${textOf(cause)}. Let the agent read it, and try again.`,
+          { cause },
+        );
       });
     }
-    return new Map(this.#names);
+    return this.#names.has(name);
   }
 
   async add(name: string, by: Remover): Promise<void> {
@@ -53,6 +58,16 @@ export class UnfinishedRemovals {
     const by = this.#names.get(name);
     if (this.#names.delete(name))
       await this.#tryDisk(() => this.#disk.remove(`${this.#folder}/${name}.${by}`));
+  }
+
+  async #load(): Promise<void> {
+    if (this.#isLoaded) return;
+    const exists = await this.#disk.exists(this.#folder);
+    for (const file of exists ? await this.#disk.list(this.#folder) : []) {
+      const [, name, by] = FILE_NAME.exec(file) ?? [];
+      if (name !== undefined) this.#names.set(name, by as Remover);
+    }
+    this.#isLoaded = true;
   }
 
   /** A port must close on a full or hung disk too. The names in memory then last until the agent stops. */

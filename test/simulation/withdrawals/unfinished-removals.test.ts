@@ -166,3 +166,24 @@ test('a service does not inherit the callers of its unfinished removal', LONG, a
   expect(await atWest('expose -allow=web db 5432')).toMatchObject({ exit: 0 });
   expect(await listCallers()).toEqual(['web']);
 });
+
+test('a note that cannot be read is not taken for a finished removal', LONG, async () => {
+  const { scene, west, succeed, listCallers } = await startScene();
+  const { hub } = scene;
+  await succeed('expose -allow=till db 5432');
+  await west.stop();
+  expect(await scene.run(hub, 'expose -remove db')).toMatchObject({ exit: 1 });
+  await hub.stop();
+  hub.host.disk.fault = ({ path }) => (path.endsWith('/unfinished-removals') ? 'EIO' : undefined);
+  await hub.start();
+  await west.start();
+  await scene.simulation.run(30 * SECOND_MS);
+  const again = 'expose -remove -if-exists db';
+  expect(await scene.run(hub, again)).toEqual({
+    exit: 1,
+    text: expect.stringContaining('unfinished-removals cannot be read'),
+  });
+  hub.host.disk.fault = undefined;
+  await scene.eventually(() => succeed(again));
+  expect(await listCallers()).toEqual([]);
+});

@@ -48,7 +48,7 @@ export async function removeExposed(http: HttpRequest, context: HttpContext, nam
   const caller = await callerOf(http, context);
   const found = findSidecar(context, ({ Kind, As }) => Kind === 'expose' && As === name);
   if (found !== undefined) return remove(http, context, caller, found);
-  if (!(await hostOf(context).unfinished.read()).has(name)) throw new HttpError(404, NO_SIDECAR);
+  if (!(await hostOf(context).unfinished.has(name))) throw new HttpError(404, NO_SIDECAR);
   requireControl(caller, { As: name });
   requireRightToEnd(caller, name);
   const left = { Kind: 'expose', As: name, token: '' } as const;
