@@ -7,7 +7,6 @@ import { isRefusal } from '../acl/errors.ts';
 import { textOf } from '../base/errors/text.ts';
 import { decodeFile } from '../base/text/file.ts';
 import type { FlagSpec, Flags } from '../config/flag-syntax.ts';
-import { LACKS_WITHDRAWAL } from '../rpc/errors.ts';
 import {
   type OperationKey,
   placed,
@@ -24,7 +23,7 @@ import {
 import { codeOf } from '../world/errors.ts';
 import { readCaPath } from '../world/regular-files.ts';
 import type { Disk } from '../world/world.ts';
-import { BEHIND_ADVICE, withDiagnosisToken } from './behind-server.ts';
+import { withDiagnosisToken } from './behind-server.ts';
 import { type CommandClient, CommandError, type Run, type Terminal } from './command.ts';
 import {
   type Connection,
@@ -38,6 +37,7 @@ import {
 import type { AgentReader, ApiRequest, Query } from './effect/foresight.ts';
 import { sessionCode } from './laptop/session.lazy.ts';
 import {
+  adviceWithoutLeader,
   knownDatacenters,
   lacksPath,
   NO_AGENT,
@@ -209,13 +209,6 @@ async function readTree(disk: Disk, path: string): Promise<string> {
   return files.map(({ bytes }) => decodeFile(bytes)).join('\n');
 }
 
-const WITHOUT_LEADER =
-  'The server that was asked follows no leader. It may be cut off or have a full disk, or too few servers may run. Run "mobius status" for the cause, or repeat this command on another host.';
-
-function adviceWithoutLeader(said: string): string {
-  return said.includes(LACKS_WITHDRAWAL) ? BEHIND_ADVICE : WITHOUT_LEADER;
-}
-
 /** Opens the API for `work`. If the agent is absent or refuses, the error says what was used. */
 export async function usingAgent<T>(
   invocation: Invocation,
@@ -261,7 +254,7 @@ export async function usingAgent<T>(
     const start = seen.isAbsent && !connection.session && NO_AGENT;
     const doubt = !invocation.terminal.onlyReads && seen.writes.describeDoubt();
     const names = hasNoPath && (await otherNames(api, datacenter));
-    const leader = said.includes('No cluster leader') && adviceWithoutLeader(said);
+    const leader = adviceWithoutLeader(said);
     const text = [said, doubt, start, leader, names, source, origin].filter(Boolean).join('\n');
     throw text === textOf(error) ? error : new CommandError(text, { cause: error });
   } finally {

@@ -4,7 +4,7 @@
  */
 
 import { LACKS_WITHDRAWAL } from '../rpc/errors.ts';
-import type { HttpAnswer } from '../wire/http/client.ts';
+import { type HttpAnswer, UnexpectedStatusError } from '../wire/http/client.ts';
 import type { CommandClient, Terminal } from './command.ts';
 
 const FORBIDDEN = 403;
@@ -12,11 +12,7 @@ const FORBIDDEN = 403;
 const NOTE =
   'The server refuses the management token until it has a withdrawal that it lacks. This shows only what the diagnosis token may read.';
 
-/** The next step after the refusal of such a server. */
-export const BEHIND_ADVICE =
-  'Repeat this command on another host. For the cause, run "mobius status" on the host of that server, and name no token.';
-
-function isBehind({ status, body }: HttpAnswer): boolean {
+function isBehind({ status, body }: HttpAnswer | UnexpectedStatusError): boolean {
   return status > FORBIDDEN && body.includes(LACKS_WITHDRAWAL);
 }
 
@@ -27,17 +23,25 @@ export function withDiagnosisToken(
   terminal: Terminal,
 ): CommandClient {
   let hasSaidSo = false;
+  const saySo = (): void => {
+    if (!hasSaidSo) terminal.err(`${NOTE}\n`);
+    hasSaidSo = true;
+  };
   return {
     async request(request) {
       const first = await client.request(request);
       if (!isBehind(first)) return first;
       const second = await client.request({ ...request, token });
       if (second.status === FORBIDDEN || isBehind(second)) return first;
-      if (!hasSaidSo) terminal.err(`${NOTE}\n`);
-      hasSaidSo = true;
+      saySo();
       return second;
     },
-    stream: (...asked) => client.stream(...asked),
+    stream: (request, take) =>
+      client.stream(request, take).catch((error: unknown) => {
+        if (!(error instanceof UnexpectedStatusError && isBehind(error))) throw error;
+        saySo();
+        return client.stream({ ...request, token }, take);
+      }),
     upload: (...asked) => client.upload(...asked),
     close: () => client.close(),
   };

@@ -10,8 +10,12 @@ import type { Terminal } from './command.ts';
 
 export type Listed = 'node' | 'service' | 'intention' | 'key';
 
+/** What a token may not read all of; `unknown` if the servers do not answer that question. */
+type Hidden = Listed | 'unknown';
+
 type Place = { readonly dc?: string | undefined };
 
+const SERVER_ERROR = 500;
 const AUTHORIZE = '/v1/internal/acl/authorize';
 const OTHER_TOKEN = 'Name a token that may, with -token-file or CONSUL_HTTP_TOKEN.';
 /** So many datacenters are asked for the rights of the token at once. */
@@ -49,7 +53,7 @@ export async function warnOfHiddenLists(
   if (!read.isAll) return isEmpty(read) && warnIfHidden(api, terminal, listed, prefix);
   if (!api.mayBeFiltered()) return false;
   const empty = read.answered.filter(({ Value }) => Value.length === 0);
-  const hidden = new Map<Listed, readonly string[]>();
+  const hidden = new Map<Hidden, readonly string[]>();
   for (let at = 0; at < empty.length; at += ASKED_MAX) {
     const asked = empty.slice(at, at + ASKED_MAX).map(async ({ Datacenter: dc }) => {
       return { dc, kind: await unreadable(api, listed, prefix, { dc }) };
@@ -75,22 +79,33 @@ export function warnOfOwnRights(api: AgentApi, terminal: Terminal, lacking: stri
   terminal.err(`${lacks} ${OTHER_TOKEN}\n`);
 }
 
-function warn(api: AgentApi, terminal: Terminal, list: string, hidden: Listed): void {
+function warn(api: AgentApi, terminal: Terminal, list: string, hidden: Hidden): void {
   const { token, origin } = api.connection;
   const named = isDiagnosisToken(token) ? 'the diagnosis token' : 'the token';
   const who = token === '' ? 'a request without a token' : named;
-  terminal.err(
-    `ACLs may have emptied ${list}: ${who} may not read all ${hidden}s. ${OTHER_TOKEN}\n`,
-  );
+  const why =
+    hidden === 'unknown'
+      ? `the servers do not say what ${who} may read.`
+      : `${who} may not read all ${hidden}s. ${OTHER_TOKEN}`;
+  terminal.err(`ACLs may have emptied ${list}: ${why}\n`);
   if (origin !== undefined) terminal.err(`${origin}\n`);
 }
 
-/** For a warning, which must not fail the command: `undefined` also if the agent cannot tell. */
-function unreadable(api: AgentApi, listed: readonly Listed[], prefix: string, place: Place = {}) {
+/** For a warning, which must not fail the command: `undefined` also if the agent lacks the operation. */
+function unreadable(
+  api: AgentApi,
+  listed: readonly Listed[],
+  prefix: string,
+  place: Place = {},
+): Promise<Hidden | undefined> {
   // If that datacenter cannot tell, the rights in the agent's own count.
   return firstUnreadable(api, listed, prefix, place)
     .catch(() => firstUnreadable(api, listed, prefix, { dc: undefined }))
-    .catch(() => undefined);
+    .catch((error: unknown) =>
+      error instanceof UnexpectedStatusError && error.status >= SERVER_ERROR
+        ? 'unknown'
+        : undefined,
+    );
 }
 
 /**

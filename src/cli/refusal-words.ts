@@ -2,7 +2,7 @@
 
 import { printable } from '../base/text/printable.ts';
 import { nearest } from '../base/text/suggest.ts';
-import { NO_PATH_TO_DATACENTER } from '../rpc/errors.ts';
+import { LACKS_WITHDRAWAL, NO_LEADER, NO_PATH_TO_DATACENTER } from '../rpc/errors.ts';
 import type { Connection, Invocation } from './connection.ts';
 
 const MANAGEMENT =
@@ -21,6 +21,15 @@ export function tokenSource(
   if (isStarted) return tokenFile === undefined ? MANAGEMENT : undefined;
   if (!terminal.onlyReads || token !== '') return undefined;
   return `${DIAGNOSIS} Elsewhere, name a token with -token-file; "mobius acl token create" makes one.`;
+}
+
+/** The next step after an error of a server that has no leader, or lacks a withdrawal. */
+export function adviceWithoutLeader(said: string): string | undefined {
+  if (!said.includes(NO_LEADER)) return undefined;
+  const cause = said.includes(LACKS_WITHDRAWAL)
+    ? 'For the cause, run "mobius status" on the host of that server, and name no token.'
+    : 'The server that was asked follows no leader. It may be cut off or have a full disk, or too few servers may run. Run "mobius status" for the cause.';
+  return `${cause} A command that does not act on its own host may work on another one.`;
 }
 
 /** The next step when nothing listens at the address of the agent. */

@@ -184,6 +184,14 @@ describe('-datacenter=all', () => {
     );
   });
 
+  it('warns of an empty list if the servers do not say what the token may read', async () => {
+    answers['/v1/catalog/services?stale'] = [200, {}];
+    answers['/v1/internal/acl/authorize'] = [500, 'No cluster leader'];
+    expect((await run('catalog services -stale -token=any')).err).toContain(
+      'ACLs may have emptied this list: the servers do not say what the token may read.',
+    );
+  });
+
   it('means the datacenter of that name if there is one; * then means all', async () => {
     answers['/v1/catalog/datacenters'] = [200, ['all']];
     answers['/v1/catalog/services?dc=all'] = [200, { own: [] }];

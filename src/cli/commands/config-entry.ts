@@ -7,6 +7,7 @@ import { textOfFile } from '../../base/text/file.ts';
 import { htmlSafe } from '../../base/text/json-escape.ts';
 import { printable } from '../../base/text/printable.ts';
 import type { FlagSpec, Flags } from '../../config/flag-syntax.ts';
+import { mayHaveSecretKeys } from '../../model/config-entry/secret-kinds.ts';
 import { decidesOnCalls } from '../../model/federation/declared-calls.ts';
 import type { SourceIntention } from '../../model/intention/intention.ts';
 import {
@@ -43,6 +44,11 @@ const KIND: FlagSpec = { name: 'kind', kind: 'string', help: 'Kind of the entry.
 const NAME: FlagSpec = { name: 'name', kind: 'string', help: 'Name of the entry.' };
 const INDENT = 4;
 
+const READS_ENTRIES = {
+  usually: 'reads',
+  readsSecrets: (flags: Flags) => mayHaveSecretKeys(flags.string('kind') ?? ''),
+} as const;
+
 const ENTRIES = jsonForm(
   'A list of the whole entries, with the fields that "config write" takes.',
   {},
@@ -54,7 +60,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     writeCommand(disk, flags),
     {
       path: ['config', 'read'],
-      does: 'reads',
+      does: READS_ENTRIES,
       synopsis: 'Prints a config entry as JSON',
       group: 'Services',
       examples: ['-kind=service-defaults -name=web'],
@@ -76,7 +82,7 @@ export function configEntryCommands(disk: Disk): readonly Command[] {
     },
     {
       path: ['config', 'list'],
-      does: 'reads',
+      does: READS_ENTRIES,
       synopsis: 'Lists the names of the config entries of a kind',
       examples: ['-kind=service-defaults'],
       parameters: '',

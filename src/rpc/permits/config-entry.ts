@@ -11,10 +11,10 @@ import {
   ApiGatewayEntry,
   certificatesOf,
   entryKey,
-  INLINE_CERTIFICATE,
 } from '../../model/api-gateway/entries.ts';
 import type { ConfigEntryRow } from '../../model/config-entry/config-entry.ts';
 import { JWT_PROVIDER } from '../../model/config-entry/jwt-provider.ts';
+import { mayHaveSecretKeys } from '../../model/config-entry/secret-kinds.ts';
 import { linkedServices } from '../../model/discovery-chain/links.ts';
 import { isShapeEntry } from '../../model/federation/shape.ts';
 import { configEntries } from '../../state/store/read/small-tables.ts';
@@ -77,7 +77,7 @@ function hasOneRight(may: Authorizer, entry: Pick<ConfigEntryRow, 'Kind' | 'Name
     if (may.allows('service:write-any')) return true;
     return may.allows('service:read', Name) || may.allows('operator:read');
   }
-  if (kind !== INLINE_CERTIFICATE && kind !== JWT_PROVIDER) return true;
+  if (!mayHaveSecretKeys(kind)) return true;
   // A provider may have a symmetric key, with which its reader can make JWTs.
   if (onlyDiagnoses(may)) return false;
   if (kind === JWT_PROVIDER) return may.allows('service:write-any') || may.allows('mesh:read');

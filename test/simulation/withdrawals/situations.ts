@@ -172,6 +172,12 @@ async function cutOffServer(scene: Scene): Promise<void> {
     throw new Violation(
       `The server does not say why:\n${refusal.text}\n${status.stdout}${status.stderr}`,
     );
+  const listing = ['config', 'list', '-stale', '-kind=inline-certificate'];
+  const hidden = await cutOff.host.run([...listing, `-data-dir=${cutOff.dataDir}`]);
+  if (cutOff === servers[0] && hidden.exit === 0)
+    throw new Violation(
+      `The management token gets a list that the diagnosis token has emptied:\n${hidden.stderr}`,
+    );
 
   heal();
   await untilWorking(scene, [...here, await probe(scene, innocent.holder, 'new call')]);
