@@ -103,6 +103,23 @@ test('neither a restore nor a later site of the same name gets a former grant', 
   expect(await fleet.succeed('kv get fleet/groups/clinics/ports')).toContain('"Allow":[]');
 });
 
+test('a restore revives only the caller of a device that is named', LONG, async () => {
+  const fleet = await FleetScene.start(5, []);
+  await fleet.openShop('clinic-1', follow('10.1.0.0/24'));
+  await fleet.openShop('clinic-2', follow('10.1.0.0/24'));
+  const xray = (...callers: readonly string[]) =>
+    file(`expose "xray" { to = "10.1.0.200:443", allow = ${JSON.stringify(callers)} }`);
+  await fleet.apply(xray('admin@hub', 'nurse@hub', 'leaver@hub'));
+  await fleet.succeed('snapshot save /before.snap');
+  await fleet.apply(xray('admin@hub'));
+  const plan = await fleet.succeed('snapshot restore -plan /before.snap');
+  const [, flag] = /for nurse@hub \((-revive=\S+)\)/.exec(plan) ?? [];
+  await fleet.succeed(`snapshot restore ${flag} /before.snap`);
+  const list = await fleet.succeed('kv get fleet/groups/clinics/ports');
+  expect(list).toContain('nurse@hub');
+  expect(list).not.toContain('leaver@hub');
+});
+
 test(
   'after a restore, the newest file applies, unless it undoes a change by hand',
   LONG,

@@ -366,7 +366,7 @@ class Search {
       const entry = this.#findRemoval(Peer) ?? ended.get(JSON.stringify(grant));
       if (entry === undefined) return true;
       const title = `the device ${service} of the group ${group} for ${caller}`;
-      this.#withhold(entry, title, `${service}.${group}`);
+      this.#withhold(entry, title, `${caller}:${service}.${group}`);
       const list = objectKey({ kind: 'ports', name: group });
       this.#noteLoss(Peer, list, describeGrant(service, caller));
       return false;
