@@ -14,7 +14,7 @@ const NAMES_MIN = 64;
 const NAMES_MAX = 256;
 
 /** The kinds whose entries come in such numbers. Only their readers look into bundles. */
-export const BUNDLED_KINDS: ReadonlySet<WithdrawalKind> = new Set([
+export const BUNDLED_KINDS: ReadonlySet<string> = new Set<WithdrawalKind>([
   'intention',
   'export',
   'device',

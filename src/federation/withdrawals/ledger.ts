@@ -29,7 +29,7 @@ function rowOf({ Kind, Name }: Subject) {
   return ROWS.withdrawals.at(`${Kind}-${digestOf(Name)}`);
 }
 
-const bundlePrefix = (kind: WithdrawalKind): string => `${kind}-bundle-`;
+const bundlePrefix = (kind: string): string => `${kind}-bundle-`;
 
 function rowOfStored(stored: StoredEntry) {
   if (stored.Names === undefined) return rowOf(stored);
@@ -79,9 +79,8 @@ export function findEntry(reader: StoreReader, Kind: WithdrawalKind, Name: strin
 
 /** For many questions to one state, since it reads the bundles only once. */
 export function entryFinder(reader: StoreReader): (subject: Subject) => Withdrawal | null {
-  const opened = new Map<WithdrawalKind, readonly ReadonlyMap<string, Withdrawal>[]>();
-  const open = (kind: WithdrawalKind) =>
-    readRows(reader, bundlePrefix(kind)).stored.map(openBundle);
+  const opened = new Map<string, readonly ReadonlyMap<string, Withdrawal>[]>();
+  const open = (kind: string) => readRows(reader, bundlePrefix(kind)).stored.map(openBundle);
   return (subject) => {
     let latest: Withdrawal | null = checkedRecordIn(reader, rowOf(subject));
     if (!BUNDLED_KINDS.has(subject.Kind)) return latest;
