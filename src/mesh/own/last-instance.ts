@@ -32,6 +32,9 @@ export interface EndedCallers {
   readonly IsUnfinished: boolean;
 }
 
+/** With the callers that `Stay` names, if the intentions could be read. */
+type Outcome = EndedCallers & { readonly staying?: readonly string[] };
+
 export const NO_CALLERS: EndedCallers = { Ended: [], Stay: '', IsUnfinished: false };
 
 /** Why this may not have been the last instance. */
@@ -62,7 +65,7 @@ export async function endOwnedCallers(
   caller: SidecarCaller,
   Use: HostUse,
   readers?: Readers,
-): Promise<EndedCallers> {
+): Promise<Outcome> {
   const { Datacenter: datacenter, Node: node, Service: service } = Use;
   const { token: Token, may } = caller;
   const mayEnd = mayEndCallers(caller, service);
@@ -81,11 +84,12 @@ export async function endOwnedCallers(
       ...[blockOwner(datacenter, node)].filter((owner) => findOwned(owner).length > 0),
       ...(ofCommands.length > 0 && !keeper ? [COMMAND_OWNER] : []),
     ];
-    const staying = {
+    const rest = {
+      staying: keeper ? ofCommands : [],
       Stay: keeper ? `${keeper.why}: ${ofCommands.join(', ')}` : '',
       IsUnfinished: mayEnd && keeper?.isUnsure === true,
     };
-    if (Owners.length === 0) return { Ended: [], ...staying };
+    if (Owners.length === 0) return { Ended: [], ...rest };
     if (caller.isAgent && !mayEnd)
       return { ...NO_CALLERS, Stay: 'this host may not change intentions' };
     isWriting = true;
@@ -99,7 +103,7 @@ export async function endOwnedCallers(
             throw error;
           })
       : await disown();
-    return { Ended, ...staying };
+    return { Ended, ...rest };
   } catch (error) {
     const party = isWriting ? findSilentParty(error) : undefined;
     const Stay = party

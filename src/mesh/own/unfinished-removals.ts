@@ -33,7 +33,7 @@ export class UnfinishedRemovals {
   }
 
   /** Unlike `read`, this rejects if the folder cannot be read, and may have the name. */
-  async has(name: string): Promise<boolean> {
+  async find(name: string): Promise<Remover | undefined> {
     if (this.#folder !== '' && !this.#names.has(name)) {
       await this.#load().catch((cause: unknown) => {
         throw new Error(
@@ -42,15 +42,24 @@ export class UnfinishedRemovals {
         );
       });
     }
-    return this.#names.has(name);
+    return this.#names.get(name);
   }
 
   async add(name: string, by: Remover): Promise<void> {
     if ((await this.read()).has(name)) return;
     this.#names.set(name, by);
-    await this.#tryDisk(async () => {
+    await this.save(name);
+  }
+
+  /** Writes the file of a noted name, if it is missing. False if the disk refuses that. */
+  async save(name: string): Promise<boolean> {
+    const by = this.#names.get(name);
+    if (by === undefined) return true;
+    const path = `${this.#folder}/${name}.${by}`;
+    return this.#tryDisk(async () => {
+      if (await this.#disk.exists(path)) return;
       await this.#disk.makeDirectory(this.#folder);
-      await this.#disk.writeFileAtomic(`${this.#folder}/${name}.${by}`, Buffer.alloc(0));
+      await this.#disk.writeFileAtomic(path, Buffer.alloc(0));
     });
   }
 
@@ -71,13 +80,16 @@ export class UnfinishedRemovals {
   }
 
   /** A port must close on a full or hung disk too. The names in memory then last until the agent stops. */
-  async #tryDisk(work: () => Promise<void>): Promise<void> {
-    if (this.#folder === '') return;
-    await work().catch((error: unknown) => {
+  async #tryDisk(work: () => Promise<void>): Promise<boolean> {
+    try {
+      if (this.#folder !== '') await work();
+      return true;
+    } catch (error) {
       this.#log.warn('the list of unfinished removals is kept only in memory', {
         path: this.#folder,
         error: textOf(error),
       });
-    });
+      return false;
+    }
   }
 }

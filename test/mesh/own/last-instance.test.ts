@@ -40,11 +40,13 @@ test.each([
 ])('the catalog alone decides at servers without permits, if the token %s', async (_, lacking) => {
   expect(await removeBeside([], lacking)).toEqual({
     Ended: ['till'],
+    staying: [],
     Stay: '',
     IsUnfinished: false,
   });
   expect(await removeBeside(['other'], lacking)).toEqual({
     Ended: [],
+    staying: ['till'],
     Stay: 'other has another instance: till',
     IsUnfinished: false,
   });
@@ -56,6 +58,7 @@ test.each([
 ])('an empty catalog proves nothing to a token that %s', async (_, lacking, allows) => {
   expect(await removeBeside([], lacking, allows)).toEqual({
     Ended: [],
+    staying: ['till'],
     Stay: expect.stringMatching(/^only a global token .*: till$/),
     IsUnfinished: true,
   });

@@ -179,11 +179,49 @@ test('a note that cannot be read is not taken for a finished removal', LONG, asy
   await west.start();
   await scene.simulation.run(30 * SECOND_MS);
   const again = 'expose -remove -if-exists db';
-  expect(await scene.run(hub, again)).toEqual({
-    exit: 1,
-    text: expect.stringContaining('unfinished-removals cannot be read'),
-  });
+  for (const line of [again, 'expose -allow=web db 5432']) {
+    expect(await scene.run(hub, line)).toEqual({
+      exit: 1,
+      text: expect.stringContaining('unfinished-removals cannot be read'),
+    });
+  }
   hub.host.disk.fault = undefined;
   await scene.eventually(() => succeed(again));
   expect(await listCallers()).toEqual([]);
 });
+
+test('a removal says that it could not write its note', LONG, async () => {
+  const { scene, west, succeed } = await startScene();
+  const { disk } = scene.hub.host;
+  await succeed('expose -allow=till db 5432');
+  await west.stop();
+  disk.fault = ({ path }) => (path.includes('/unfinished-removals/') ? 'ENOSPC' : undefined);
+  const unsaved = expect.stringContaining('could not note this on its disk');
+  expect(await scene.run(scene.hub, 'expose -remove db')).toEqual({ exit: 1, text: unsaved });
+  disk.fault = undefined;
+  const again = await scene.run(scene.hub, 'expose -remove db');
+  expect(again.exit).toBe(1);
+  expect(again.text).not.toEqual(unsaved);
+  expect(disk.files.filter((path) => path.includes('unfinished-removals/'))).toHaveLength(1);
+});
+
+test.each([
+  ['it allows them too', ['expose -allow=till,web db 5432'], ['till', 'web']],
+  ['they are deleted', ['intention delete till db', 'expose -allow=web db 5432'], ['web']],
+])(
+  'beside a silent datacenter, a name with former callers is exposed only if %s',
+  LONG,
+  async (_, remedy, callers) => {
+    const { scene, west, succeed, listCallers } = await startScene();
+    await succeed('expose -allow=till db 5432');
+    await west.stop();
+    expect(await scene.run(scene.hub, 'expose -remove db')).toMatchObject({ exit: 1 });
+    expect(await scene.run(scene.hub, 'expose -allow=web db 5432')).toEqual({
+      exit: 1,
+      text: expect.stringMatching(/earlier removal of db is unfinished.*west does not say.*till/),
+    });
+    expect(await listCallers()).toEqual(['till']);
+    for (const line of remedy) await succeed(line);
+    expect(await listCallers()).toEqual(callers);
+  },
+);

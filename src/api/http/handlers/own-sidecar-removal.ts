@@ -15,6 +15,7 @@ import {
 import { type RegisteredSidecar, registeredSidecars } from '../../../mesh/own/registrations.ts';
 import { CALLERS_MAY_STAY, PermitRequest } from '../../../model/acl/host-access.ts';
 import type { OwnSidecar } from '../../../model/catalog/own-sidecar.ts';
+import { callerText, parseCaller } from '../../../model/intention/caller.ts';
 import { bool, list, object, str } from '../../../model/json/output.ts';
 import { HOST_REVOKE } from '../../../rpc/methods/permits.ts';
 import type { HttpContext, OwnSidecars } from '../context.ts';
@@ -26,6 +27,8 @@ import { requireOrigin } from './own-sidecar-origins.ts';
 import { requireControl } from './own-sidecar-rights.ts';
 
 const NO_SIDECAR = 'This host has no such sidecar.';
+const UNSAVED =
+  'The agent could not note this on its disk. If it restarts first, delete the intentions yourself';
 
 /** `Permit`: `deleted`, `kept`, or empty if there is none or another sidecar uses it. */
 export const removedJson = object<{ readonly Permit: string } & EndedCallers>({
@@ -48,7 +51,7 @@ export async function removeExposed(http: HttpRequest, context: HttpContext, nam
   const caller = await callerOf(http, context);
   const found = findSidecar(context, ({ Kind, As }) => Kind === 'expose' && As === name);
   if (found !== undefined) return remove(http, context, caller, found);
-  if (!(await hostOf(context).unfinished.has(name))) throw new HttpError(404, NO_SIDECAR);
+  if (!(await hostOf(context).unfinished.find(name))) throw new HttpError(404, NO_SIDECAR);
   requireControl(caller, { As: name });
   requireRightToEnd(caller, name);
   const left = { Kind: 'expose', As: name, token: '' } as const;
@@ -112,21 +115,24 @@ async function endGrants(
   // The permit of a port of `reach` may have been the last one.
   if (Kind === 'reach' && Permit === 'deleted') callers = await endCallers('');
   const isDone = !callers.IsUnfinished && !(mayRevoke && Permit === 'kept');
-  if (isDone && mayEndCallers(caller, As)) await hostOf(context).unfinished.delete(As);
-  return { Permit, ...callers };
+  const { unfinished } = hostOf(context);
+  if (isDone && mayEndCallers(caller, As)) await unfinished.delete(As);
+  const isAtRisk = callers.IsUnfinished && !(await unfinished.save(As));
+  return { Permit, ...callers, ...(isAtRisk && { Stay: `${callers.Stay}. ${UNSAVED}` }) };
 }
 
 /**
  * Ends what an unfinished removal has left, before the name is exposed again. The callers of a block must go.
- * Those of `-allow` stay while another host may serve them, as they do for any new instance.
+ * Those of `-allow` stay if another host serves them, as for any new instance. If that is not known, the
+ * new service must allow them itself, since nothing would end them later.
  */
 export async function endFormerCallers(
   http: HttpRequest,
   context: HttpContext,
   caller: SidecarCaller,
-  name: string,
+  { name, allowed }: { readonly name: string; readonly allowed: readonly string[] },
 ): Promise<void> {
-  const by = (await hostOf(context).unfinished.read()).get(name);
+  const by = await hostOf(context).unfinished.find(name);
   const host = onBehalfOf(http, context);
   if (by === 'block') {
     requireRightToEnd(caller, name);
@@ -139,7 +145,13 @@ export async function endFormerCallers(
   }
   if (by === undefined || !mayEndCallers(caller, name)) return;
   const agent = context.acls?.tokens.secret('agent') ?? '';
-  await endOwnedCallers(host, caller, useOf(host, name), { sidecar: '', agent });
+  const left = await endOwnedCallers(host, caller, useOf(host, name), { sidecar: '', agent });
+  const wanted = new Set(allowed.map((text) => callerText(parseCaller(text))));
+  if (!left.IsUnfinished || left.staying?.every((one) => wanted.has(one))) return;
+  throw new HttpError(
+    500,
+    `An earlier removal of ${name} is unfinished. ${CALLERS_MAY_STAY}${left.Stay}. Try again later, delete their intentions, or allow them too.`,
+  );
 }
 
 function requireRightToEnd(caller: SidecarCaller, name: string): void {

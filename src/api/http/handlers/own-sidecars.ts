@@ -232,7 +232,7 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     requireUnused(context, ...(Instance ? [] : [Service]), `${Service}-sidecar-proxy`);
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
-    await endFormerCallers(http, context, caller, Service);
+    await endFormerCallers(http, context, caller, { name: Service, allowed: Allow });
   }
   const kind = {
     IsBlock: body.Origin !== '',
