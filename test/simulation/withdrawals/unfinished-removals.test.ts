@@ -94,7 +94,10 @@ test.each(['expose -remove db', 'reach -remove 7001'])(
     await scene.hub.stop();
     expect((await atWest(line)).text).toContain('keeps its permit');
     // An attempt to take the removal back fails too, and must not make the agent forget it.
-    expect(await atWest('expose db 5432')).toMatchObject({ exit: 1 });
+    expect(await atWest('expose db 5432')).toEqual({
+      exit: 1,
+      text: expect.not.stringContaining('allow them too'),
+    });
     await scene.hub.start();
     await scene.simulation.run(30 * SECOND_MS);
     const again = 'expose -remove -if-exists db';
@@ -225,3 +228,22 @@ test.each([
     expect(await listCallers()).toEqual(callers);
   },
 );
+
+test('a block can withdraw a caller that a removed command had allowed too', LONG, async () => {
+  const { scene, west, succeed, listCallers } = await startScene();
+  const restartWith = async (allow: readonly string[]) => {
+    await scene.hub.stop();
+    const block = `expose "db" { to = 5432, allow = ${JSON.stringify(allow)} }`;
+    await declarePorts(scene.hub, block).start();
+    await scene.simulation.run(30 * SECOND_MS);
+  };
+  await succeed('expose -allow=till db 5432');
+  await west.stop();
+  expect(await scene.run(scene.hub, 'expose -remove db')).toMatchObject({ exit: 1 });
+  await restartWith(['till', 'web']);
+  await west.start();
+  await scene.simulation.run(60 * SECOND_MS);
+  await scene.eventually(async () => expect(await listCallers()).toEqual(['till', 'web']));
+  await restartWith(['web']);
+  await scene.eventually(async () => expect(await listCallers()).toEqual(['web']));
+});

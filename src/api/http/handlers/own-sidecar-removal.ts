@@ -28,7 +28,7 @@ import { requireControl } from './own-sidecar-rights.ts';
 
 const NO_SIDECAR = 'This host has no such sidecar.';
 const UNSAVED =
-  'The agent could not note this on its disk. If it restarts first, delete the intentions yourself';
+  'the agent could not note this on its disk (after its restart, only deleting the intentions ends them)';
 
 /** `Permit`: `deleted`, `kept`, or empty if there is none or another sidecar uses it. */
 export const removedJson = object<{ readonly Permit: string } & EndedCallers>({
@@ -118,19 +118,26 @@ async function endGrants(
   const { unfinished } = hostOf(context);
   if (isDone && mayEndCallers(caller, As)) await unfinished.delete(As);
   const isAtRisk = callers.IsUnfinished && !(await unfinished.save(As));
-  return { Permit, ...callers, ...(isAtRisk && { Stay: `${callers.Stay}. ${UNSAVED}` }) };
+  return { Permit, ...callers, ...(isAtRisk && { Stay: `${UNSAVED}, and ${callers.Stay}` }) };
+}
+
+interface NewService {
+  readonly name: string;
+  readonly allowed: readonly string[];
+  readonly isBlock: boolean;
 }
 
 /**
  * Ends what an unfinished removal has left, before the name is exposed again. The callers of a block must go.
  * Those of `-allow` stay if another host serves them, as for any new instance. If that is not known, the
- * new service must allow them itself, since nothing would end them later.
+ * new service must allow them itself, since nothing would end them later. A block cannot take them over
+ * in that way: it could not withdraw them.
  */
 export async function endFormerCallers(
   http: HttpRequest,
   context: HttpContext,
   caller: SidecarCaller,
-  { name, allowed }: { readonly name: string; readonly allowed: readonly string[] },
+  { name, allowed, isBlock }: NewService,
 ): Promise<void> {
   const by = await hostOf(context).unfinished.find(name);
   const host = onBehalfOf(http, context);
@@ -146,11 +153,14 @@ export async function endFormerCallers(
   if (by === undefined || !mayEndCallers(caller, name)) return;
   const agent = context.acls?.tokens.secret('agent') ?? '';
   const left = await endOwnedCallers(host, caller, useOf(host, name), { sidecar: '', agent });
-  const wanted = new Set(allowed.map((text) => callerText(parseCaller(text))));
+  const wanted = new Set(isBlock ? [] : allowed.map((text) => callerText(parseCaller(text))));
   if (!left.IsUnfinished || left.staying?.every((one) => wanted.has(one))) return;
+  const others = isBlock
+    ? ', or delete their intentions'
+    : ', delete their intentions, or allow them too';
   throw new HttpError(
     500,
-    `An earlier removal of ${name} is unfinished. ${CALLERS_MAY_STAY}${left.Stay}. Try again later, delete their intentions, or allow them too.`,
+    `An earlier removal of ${name} is unfinished. ${CALLERS_MAY_STAY}${left.Stay}. Try again later${left.staying ? others : ''}.`,
   );
 }
 

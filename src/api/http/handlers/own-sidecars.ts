@@ -232,7 +232,8 @@ async function expose(http: HttpRequest, context: HttpContext, Service: string) 
     requireUnused(context, ...(Instance ? [] : [Service]), `${Service}-sidecar-proxy`);
     // Without a port, no permit and no intention is written.
     await inTurn(host, () => freeSidecarPort(context, host, Port));
-    await endFormerCallers(http, context, caller, { name: Service, allowed: Allow });
+    const isBlock = body.Origin !== '';
+    await endFormerCallers(http, context, caller, { name: Service, allowed: Allow, isBlock });
   }
   const kind = {
     IsBlock: body.Origin !== '',
