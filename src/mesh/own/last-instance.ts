@@ -6,13 +6,15 @@ import { SECOND_MS } from '../../base/time.ts';
 import { disownCallers, entriesAt, readSources } from '../../federation/sites/peer-callers.ts';
 import { type HostUse, hostUseDescription } from '../../model/acl/host-access.ts';
 import { ACLAuthorizationRequest, RemoteACLAuthorizationRequest } from '../../model/acl/rpc.ts';
+import { DCSpecificRequest } from '../../model/blocks.ts';
 import { ServiceSpecificRequest } from '../../model/catalog/catalog.ts';
 import { callerText } from '../../model/intention/caller.ts';
 import { blockOwner, COMMAND_OWNER, listOwners } from '../../model/intention/owners.ts';
-import { isUnknownMethod } from '../../rpc/errors.ts';
+import { FEDERATION_STATES_DISABLED, isUnknownMethod } from '../../rpc/errors.ts';
 import { RpcError } from '../../rpc/method.ts';
 import { ACL_AUTHORIZE } from '../../rpc/methods/acl.ts';
 import { CATALOG_LIST_DATACENTERS, CATALOG_SERVICE_NODES } from '../../rpc/methods/catalog.ts';
+import { FEDERATION_STATE_LIST_MESH_GATEWAYS } from '../../rpc/methods/federation-state.ts';
 import { HOST_DISOWN, HOST_KEEPERS } from '../../rpc/methods/permits.ts';
 import { findSilentParty } from '../../rpc/outcome.ts';
 import { within } from '../../world/within.ts';
@@ -144,10 +146,7 @@ async function findKeeper(
       return blind;
     }
   }
-  const datacenters = await rpc.call(
-    CATALOG_LIST_DATACENTERS,
-    CATALOG_LIST_DATACENTERS.request.zero(),
-  );
+  const datacenters = await listDatacenters(rpc, Token);
   const look = async (Datacenter: string): Promise<readonly HostUse[]> => {
     if (may !== undefined) await requireSight(rpc, Datacenter, Token, own.Service);
     const request = ServiceSpecificRequest.of({ Datacenter, ServiceName: own.Service, Token });
@@ -180,6 +179,20 @@ async function findKeeper(
     ? `${BLIND} ${datacenters[at]} has an instance`
     : `${datacenters[at]} does not say whether it has an instance`;
   return { why, isUnsure: true };
+}
+
+/** After a restart, a server knows a silent datacenter only by its stored gateways. */
+async function listDatacenters(rpc: Host['rpc'], Token: string): Promise<readonly string[]> {
+  const [heard, stored] = await Promise.all([
+    rpc.call(CATALOG_LIST_DATACENTERS, CATALOG_LIST_DATACENTERS.request.zero()),
+    rpc
+      .call(FEDERATION_STATE_LIST_MESH_GATEWAYS, DCSpecificRequest.of({ Token, AllowStale: true }))
+      .catch((error: unknown) => {
+        const text = textOf(error);
+        if (!isUnknownMethod(text) && !text.includes(FEDERATION_STATES_DISABLED)) throw error;
+      }),
+  ]);
+  return [...new Set([...heard, ...Object.keys(stored?.DatacenterNodes ?? {})])];
 }
 
 /** A token may be local, or have its policies only in some datacenters. */

@@ -247,3 +247,22 @@ test('a block can withdraw a caller that a removed command had allowed too', LON
   await restartWith(['web']);
   await scene.eventually(async () => expect(await listCallers()).toEqual(['web']));
 });
+
+test('a silent datacenter counts after a restart too, until it is removed', LONG, async () => {
+  const { scene, west, succeed, listCallers } = await startScene();
+  await succeed('expose -allow=till db 5432');
+  await scene.simulation.run(10 * SECOND_MS);
+  west.crash();
+  await scene.hub.stop();
+  await scene.hub.start();
+  await scene.simulation.run(30 * SECOND_MS);
+  expect(await scene.run(scene.hub, 'expose -remove db')).toEqual({
+    exit: 1,
+    text: expect.stringContaining('west does not say'),
+  });
+  expect(await listCallers()).toEqual(['till']);
+  await succeed('federation remove -yes west');
+  await scene.simulation.run(5 * SECOND_MS);
+  await succeed('expose -remove db');
+  expect(await listCallers()).toEqual([]);
+});
