@@ -113,6 +113,9 @@ class Judge {
       for (const trial of trials.filter(({ use }) => !uses.includes(use)))
         this.#withdrawn.push([name, trial]);
     });
+    if (grant.lift === undefined) return;
+    await this.tryAgain();
+    await grant.lift();
   }
 
   /**

@@ -31,6 +31,8 @@ export interface Grant {
   readonly neighbours: readonly Holder[];
   /** Resolves when the operator has been told that the right is withdrawn. */
   withdraw(): Promise<unknown>;
+  /** Takes back a withdrawal under which the next case could not begin. */
+  lift?(): Promise<unknown>;
 }
 
 /** Resolves with `undefined` if the setting has no such right. */
@@ -239,7 +241,13 @@ async function byFleetFile(setting: Setting, how: 'edit' | 'suspend'): Promise<G
   // The site also loses what it was given outside the file.
   const { holder: byHand } = await twoCallers(setting);
   const withdraw = () => apply(names, [from.name]);
-  return { holder: grant.holder, others: [byHand], neighbours: [], withdraw };
+  return {
+    holder: grant.holder,
+    others: [byHand],
+    neighbours: [],
+    withdraw,
+    lift: () => apply([], []),
+  };
 }
 
 /** The block `expose` in the configuration of the service's host. */

@@ -23,12 +23,20 @@ export function bundleWorker(bugName: string | undefined): Promise<Bundle> {
 
 export class Player {
   readonly #child: ChildProcess;
+  #idle: Promise<unknown> = Promise.resolve();
 
   constructor({ path }: Bundle) {
     this.#child = fork(path, { execArgv: [...COLLECTION] });
   }
 
+  /** Waits for the play before it, whose test may have timed out, and whose result it would get. */
   play(order: Order): Promise<Result> {
+    const result = this.#idle.then(() => this.#send(order));
+    this.#idle = result.catch(() => {});
+    return result;
+  }
+
+  #send(order: Order): Promise<Result> {
     const child = this.#child;
     return new Promise((resolve, reject) => {
       const ended = (code: unknown) =>
